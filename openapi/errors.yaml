@@ -45,6 +45,9 @@ Configuration:
   CONFIG_REFUSED:
     cause: A reader refused the change, its trial did harm or lacked evidence, or a later change replaced it. Readers keep the promoted value.
     remedy: Correct what the message names. The member `rollout` has their answers. To overrule a refusal, send `force`.
+  CONFIG_UNCONFIRMED:
+    cause: The change stands or is still under way, but not every reader has it. A reader has not confirmed it, or a higher layer hides a change with `now`.
+    remedy: The member `rollout` names those readers in `attention`, and those layers in `hidden`. Make the change in those layers too, or look at the readers.
 
 Keys and transactions:
   EMPTY_KEY:

@@ -2876,7 +2876,7 @@ components:
     changeNow:
       name: now
       in: query
-      description: Skips the trial, as for a kill switch. Readers can still refuse the value.
+      description: Skips the trial, as for a kill switch. Readers can still refuse the value. If a higher layer hides it from a running reader, the change stands, but gets 409 `CONFIG_UNCONFIRMED`.
       schema: { type: boolean }
     changeForce:
       name: force
@@ -4634,6 +4634,27 @@ components:
           type: array
           items: { $ref: "#/components/schemas/ConfigDifference" }
           description: How their merged value would change.
+    ConfigHiding:
+      type: object
+      description: A higher layer that has other values for fields which a change touches, so that its readers do not get those.
+      required: [name, ns, readers]
+      properties:
+        name:
+          type: string
+          description: The name of the higher layer's configuration.
+        ns:
+          type: string
+          description: The higher layer's namespace.
+        lane:
+          type: string
+          description: The higher layer's lane, if it has one.
+        readers:
+          type: integer
+          description: The number of running readers from which it hides the change, or a part of it.
+        fields:
+          type: array
+          items: { type: string }
+          description: The first 10 of those fields. They are left out for a secret, and for a layer that the client may not read.
     ConfigRolloutState:
       type: string
       description: How far a change has come. `unchanged` means that there was nothing to change, and `planned` is a dry run.
@@ -4693,6 +4714,13 @@ components:
         minCalls:
           type: integer
           description: The calls that its trial must see.
+        now:
+          type: boolean
+          description: It was made with `now`, so it is no success while it is `hidden`.
+        hidden:
+          type: array
+          items: { $ref: "#/components/schemas/ConfigHiding" }
+          description: At most 20 higher layers that hide it from running readers.
         replaces:
           type: array
           items: { type: string }
@@ -5019,7 +5047,7 @@ components:
           description: A busy server that ends a subscription says how long to wait before the next attempt.
         rollout:
           $ref: "#/components/schemas/ConfigRollout"
-          description: With `CONFIG_REFUSED`, the change that was refused, rolled back or replaced.
+          description: With `CONFIG_REFUSED`, the change that was refused, rolled back or replaced. With `CONFIG_UNCONFIRMED`, the change that stands.
         mistakes:
           type: array
           items: { $ref: "#/components/schemas/ConfigMistake" }

@@ -1,5 +1,5 @@
 import { onAbort } from '@muster/base';
-import type { ConfigApply, ConfigLayer, ConfigRolloutPatch } from '@muster/contract';
+import type { ConfigApply, ConfigLayer, ConfigRollout, ConfigRolloutPatch } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { type Registry, Session } from '@muster/registry';
 import { Harm } from './harm/harm.ts';
@@ -15,6 +15,7 @@ import { ReturningReaders } from './rollouts/returning.ts';
 import { Rollouts } from './rollouts/rollouts.ts';
 import { ConfigAccess } from './store/access.ts';
 import { type CommandHost, ConfigCommands, type LayerText, type WriteOptions } from './store/commands.ts';
+import { findHiding } from './store/hiding.ts';
 import { requireValid } from './store/history.ts';
 import type { LayerId, Selection } from './store/layer-id.ts';
 import { maintain } from './store/maintenance.ts';
@@ -112,6 +113,8 @@ export class Configs {
       writer: { advance: (change, progress) => this.#advance(change, progress) },
       readers: this.readers,
       evaluator: evaluator ?? this.#harm,
+      findHiding: ({ layers, progress }, readers) =>
+        findHiding(this.#parts, layers, readers, { isUrgent: progress.plan.isKillSwitch === true }),
       onDone: (state) => this.outcomes.set(state, (this.outcomes.get(state) ?? 0) + 1),
     });
     this.#requests = new RolloutRequests(this.#parts, this.#rollouts, identify);
@@ -213,6 +216,11 @@ export class Configs {
   /** Describes a change of a layer, by default its latest. Rejects with NOT_FOUND. */
   getRollout(id: LayerId, query: RolloutQuery, call: CallOptions) {
     return this.#requests.get(id, query, call);
+  }
+
+  /** Fits a change to what the client may read: it gets the reasons of a secret's readers, and no fields of other people's layers. */
+  async disclose(rollout: ConfigRollout, call: CallOptions): Promise<ConfigRollout> {
+    return this.#requests.concealFields(await this.following.revealReasons(rollout, call), call);
   }
 
   /** Promotes a change of a layer or rolls it back. Rejects with NOT_FOUND, or with CONFLICT if it has ended otherwise. */

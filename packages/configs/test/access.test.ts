@@ -191,3 +191,12 @@ test('events name the layer, the version, the author and the outcome, for those 
   });
   assert.doesNotMatch(JSON.stringify(await list('prod', root)), /hunter/);
 });
+
+test('a change names the fields that a layer hides only to those who may read that layer', async () => {
+  const { configs, set, ann, root, wait } = await startWithAnn(['read', 'config/orders']);
+  const hiding = { name: 'orders', ns: 'prod', readers: 1 };
+  const rollout = { ...(await set('orders', '{"a":1}')), hidden: [{ ...hiding, fields: ['a'] }] };
+
+  assert.deepEqual((await wait(configs.disclose(rollout, root))).hidden, rollout.hidden);
+  assert.deepEqual((await wait(configs.disclose(rollout, ann))).hidden, [hiding]);
+});

@@ -1,6 +1,6 @@
 /** Changes on a simulated member, with readers that answer at once. `test/tools/sim/configs` tries them under faults. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { describe, test } from 'node:test';
 import { sleep } from '@muster/base';
 import { CALLER_RETURN_MS, toRolloutExitStatus } from '@muster/contract';
 import type { ChangeOptions } from '../src/index.ts';
@@ -137,4 +137,81 @@ test('a write that changes nothing fails while a reader refuses the value', asyn
 
   const again = await set(server, 'orders', '{}');
   assert.deepEqual([again.state, again.readers.refused, toRolloutExitStatus(again)], ['unchanged', 1, 1]);
+});
+
+describe('a change that a higher layer hides', () => {
+  const NOW = { now: true, ...DONE };
+  const OFF = '{"rate":1,"pay":{"card":false}}';
+
+  /** All three layers have the flag on. */
+  async function startWithLayers(...paths: string[]): Promise<Server> {
+    const server = await startAlone();
+    await set(server, 'orders', '{"rate":1,"pay":{"card":true}}');
+    for (const path of ['orders@prod', 'orders@prod@ann']) await set(server, path, '{"pay":{"card":true}}');
+    for (const [at, path] of paths.entries()) await addReader(server, `r${at}`, path);
+    return server;
+  }
+  const IN_PROD = { name: 'orders', ns: 'prod', readers: 1, fields: ['pay.card'] };
+
+  test('stands with now, but fails and names the layers, however often it is repeated', async () => {
+    const server = await startWithLayers('orders', 'orders@prod', 'orders@prod@ann');
+    for (const [text, state] of [
+      [OFF, 'promoted'],
+      [OFF, 'unchanged'],
+      [` ${OFF}`, 'promoted'],
+    ] as const) {
+      const rollout = await set(server, 'orders', text, NOW);
+      assert.deepEqual([rollout.state, toRolloutExitStatus(rollout)], [state, 1]);
+      assert.deepEqual(new Set(rollout.hidden), new Set([IN_PROD, { ...IN_PROD, lane: 'ann' }]));
+    }
+    assert.equal(await server.get('orders'), ` ${OFF}`);
+
+    await set(server, 'orders@prod@ann', '{}', NOW);
+    assert.equal(toRolloutExitStatus(await set(server, 'orders@prod', '{"pay":{"card":false}}', NOW)), 0);
+    assert.equal(toRolloutExitStatus(await set(server, 'orders', ` ${OFF}`, NOW)), 0);
+  });
+
+  test('succeeds otherwise, also as a rollback, and counts only the readers whose value it has changed', async () => {
+    const server = await startWithLayers('orders', 'orders@prod');
+    const changed = await set(server, 'orders', OFF);
+    assert.deepEqual(
+      [toRolloutExitStatus(changed), changed.readers.total, changed.hidden],
+      [0, 1, [IN_PROD]],
+    );
+
+    await set(server, 'orders@prod', '{"pay":null}');
+    const back = await server.wait(server.configs.rollback(toId('orders'), undefined, DONE, OWN));
+    assert.deepEqual([toRolloutExitStatus(back), back.hidden], [0, [IN_PROD]]);
+  });
+
+  test('fails if only some of its fields are hidden, and not for a layer that nobody reads', async () => {
+    const server = await startWithLayers('orders@prod');
+    assert.equal((await set(server, 'orders', '{"rate":2,"pay":{"card":true}}', NOW)).hidden, undefined);
+
+    const partly = await set(server, 'orders', OFF, NOW);
+    assert.deepEqual([toRolloutExitStatus(partly), partly.readers.total, partly.hidden], [1, 1, [IN_PROD]]);
+  });
+
+  test('is hidden by a later name, and shows neither the fields nor the values of a secret', async () => {
+    const server = await startWithLayers();
+    await server.set('keys', '{"pay":{"card":false}}', { secret: true });
+    await addReader(server, 'a', 'orders,keys');
+    assert.deepEqual((await set(server, 'orders', OFF, NOW)).hidden, [
+      { name: 'keys', ns: 'default', readers: 1 },
+    ]);
+  });
+
+  test('is not hidden by a value that it writes itself', async () => {
+    const { configs, wait } = await startWithLayers('orders@prod');
+    const apply = async (card: number, inProd: string) => {
+      const file = { name: 'orders', format: 'json' } as const;
+      const files = [
+        { ...file, ns: 'default', text: `{"rate":1,"pay":{"card":${card}}}` },
+        { ...file, ns: 'prod', text: inProd },
+      ];
+      return toRolloutExitStatus(await wait(configs.apply({ files, overwrite: true }, NOW, OWN)));
+    };
+    assert.deepEqual([await apply(1, '{"pay":{"card":2}}'), await apply(1, '{"pay":{"card":2}}')], [0, 0]);
+    assert.deepEqual([await apply(3, '{"pay":{"card":2}}'), await apply(3, '{"pay":{"card":2}}')], [1, 1]);
+  });
 });

@@ -174,6 +174,7 @@ export const ERRORS = {
   UNSUPPORTED_MEDIA_TYPE: row('unsupported media type', G.INVALID_ARGUMENT, 415),
   UNPROCESSABLE: row('unprocessable', G.INVALID_ARGUMENT, 422),
   CONFIG_REFUSED: row('the change was refused', G.FAILED_PRECONDITION, 422),
+  CONFIG_UNCONFIRMED: row('the change has not reached all readers', G.FAILED_PRECONDITION, 409),
   RATE_LIMITED: row('too many requests', G.RESOURCE_EXHAUSTED, 429, true),
   INSTANCE_EXPIRED: row('instance expired', G.NOT_FOUND, 404),
   NO_INSTANCE: row('no instance', G.UNAVAILABLE, 503, true),

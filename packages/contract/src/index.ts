@@ -96,7 +96,12 @@ export {
   toConfigLayerKey,
   toConfigSecretKey,
 } from './config-keys.ts';
-export { toRolloutExitStatus } from './config-outcome.ts';
+export {
+  describeHiding,
+  describeRolloutFailure,
+  isHiddenKillSwitch,
+  toRolloutExitStatus,
+} from './config-outcome.ts';
 export { escapeAsUtf16, extendPath, quote } from './config-paths.ts';
 export { decodeText, decodeVerbatim, dropByteOrderMark, EncodingError } from './decode-text.ts';
 export { parseDurationMs, parseSeconds } from './durations.ts';

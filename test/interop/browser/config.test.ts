@@ -77,7 +77,7 @@ test('a page follows what is promoted, on a socket or on event streams', { skip:
   await waitForText('one EUR 1 PERMISSION_DENIED invalid');
 
   const reader = await backend.config<{ title: unknown }>(layer.name);
-  await set('tried', { every: '1h' });
+  await set('tried', { every: '1h', wait: 0 });
   await until(() => reader.value.title === 'tried');
   await send(backend, configs.endRollout(layer, 'rolled-back'));
   await set('four', { now: true });

@@ -41,7 +41,7 @@ test('a program with the earlier SDK reads its configuration, and takes only wha
     [2, 'rolled-back'],
     [3, 'promoted'],
   ] as const) {
-    await set(`rate: ${rate}`, { every: '1h' });
+    await set(`rate: ${rate}`, { every: '1h', wait: 0 });
     await until(() => reader.value.rate === rate);
     await send(muster, configs.endRollout(layer, end));
   }
@@ -49,7 +49,7 @@ test('a program with the earlier SDK reads its configuration, and takes only wha
   assert.deepEqual(rates, [1, 3]);
 
   // It still finds the latest valid version in the history.
-  await set('rate: fast', { force: true, now: true, wait: '10s' });
+  await assert.rejects(set('rate: fast', { force: true, now: true }), { code: 'CONFIG_UNCONFIRMED' });
   assert.equal((await earlier.config('orders', SCHEMA)).value.rate, 3);
 });
 

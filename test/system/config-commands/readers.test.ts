@@ -58,6 +58,7 @@ test('ctl config with readers', async (t) => {
     assert.match(stderr, /are gone from checkout in namespace default: newCheckout$/m);
     assert.match(stderr, /no reader has kept these new fields: newChekout$/m);
     assert.match(stderr, /^Trial, step 2 of 2, .*orders-\d of orders/m);
+    assert.match(stderr, /^The change was on trial at 1 of 3 instances, .* no call has tried the value$/m);
     assert.match(stderr, /confirmed by 3 readers/);
     await assertAllHave(20);
   });
@@ -98,11 +99,29 @@ test('ctl config with readers', async (t) => {
     },
   );
 
+  await t.test('a change that demands calls says how many it got', async (t) => {
+    keepCalling(t, muster.endpoints);
+    const { stderr } = await ctl.succeed([
+      'set',
+      'checkout',
+      '{"pageSize":20,"newCheckout":false}',
+      '--every=1s',
+      '--min-calls=20',
+    ]);
+
+    const [evidence = '', calls] =
+      /tried by 1 of 3 instances, with (\d+) calls and no errors/.exec(stderr) ?? [];
+    const { rollout } = await ctl.json('status', 'checkout');
+    assert.ok(Number(calls) >= 20, stderr);
+    assert.deepEqual([rollout.evidence, rollout.services[0].calls], [evidence, Number(calls)]);
+    assert.ok((await ctl.succeed(['status', 'checkout'])).stderr.includes(evidence));
+  });
+
   await t.test('a value that fails calls is rolled back from the one instance that tried it', async (t) => {
     keepCalling(t, muster.endpoints);
     const stderr = await ctl.fail(6, ['set', 'checkout', '{"pageSize":-2}', '--every=2m']);
 
-    assert.match(stderr, /version 6 of checkout in namespace default was rolled back: .*orders-\d/);
+    assert.match(stderr, /version 7 of checkout in namespace default was rolled back: .*orders-\d/);
     await assertAllHave(20);
     assert.equal(readers.filter((reader) => listPageSizes(reader).includes(-2)).length, 1);
   });

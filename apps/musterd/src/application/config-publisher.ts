@@ -4,9 +4,8 @@ import { dirname, join, relative } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { orElse, printableLines, waitAtMost } from '@muster/base';
 import { readConfigFolder } from '@muster/cli/config-folder';
-import { requireSuccess } from '@muster/cli/config-outcome';
+import { listUnreached, requireSuccess } from '@muster/cli/config-outcome';
 import {
-  type ConfigChangedLayer,
   type ConfigFile,
   type ConfigLayer,
   type ConfigRollout,
@@ -15,7 +14,8 @@ import {
 } from '@muster/contract';
 import type { Client, MusterError } from '@muster/sdk';
 import { configs, send } from '@muster/sdk/admin';
-import { foregroundClock } from '@muster/sdk/node-clock';
+import { awaitChange, createFollower, isOutage } from '@muster/sdk/config-change';
+import { foregroundClock, nodeClock } from '@muster/sdk/node-clock';
 import type { Say, ServiceSpec } from '@muster/supervisor';
 import type { Application } from './application.ts';
 import { isSelected, type Selection } from './config-selection.ts';
@@ -131,7 +131,7 @@ export class ConfigPublisher {
     } catch (error) {
       this.#latest = undefined;
       this.#tellProblem(`${this.#folder}/ was not applied: ${describeError(error as MusterError)}`);
-      if (isOutage(error as MusterError)) return undefined;
+      if (isOutage(error)) return undefined;
     }
 
     for (const { file, text } of changed) this.#sent.set(file, text);
@@ -178,12 +178,13 @@ export class ConfigPublisher {
     if (!first.done) this.#say(`${this.#folder}/ is being applied: ${subject}`);
 
     try {
-      const last = await awaitEnd(await this.#connect(), first);
+      const last = await awaitChange(first, createFollower(await this.#connect(), nodeClock));
       const isInPlace = last.state === 'promoted' || last.state === 'unchanged';
       if (isInPlace && this.#latest === first) this.#pending.clear();
       if (last.state === 'unchanged' || last.state === 'replaced') return;
 
       requireSuccess(last);
+      for (const warning of listUnreached(last)) this.#say(warning);
       this.#say(`${this.#folder}/ is applied: ${subject}`);
     } catch (error) {
       if (!this.#application.supervisor.isShuttingDown)
@@ -218,32 +219,6 @@ export class ConfigPublisher {
     const rule = `only the files of ${this.#folder}/ that \`configs\` names in ${this.#source.file} are applied`;
     this.#say(`${rule}, and not ${abridgeList(others)}`);
   }
-}
-
-/** The registry may restart meanwhile. */
-async function awaitEnd(muster: Client, first: ConfigRollout): Promise<ConfigRollout> {
-  let rollout = first;
-  let ifNoneMatch: string | undefined;
-  while (!rollout.done) {
-    const request = configs.rollout(first.layers[0] as ConfigChangedLayer, {
-      id: first.id,
-      ifNoneMatch,
-      wait: '30s',
-    });
-    try {
-      const { status, body, header } = await send(muster, request);
-      if (status !== 304) rollout = body;
-      ifNoneMatch = header('etag') ?? ifNoneMatch;
-    } catch (error) {
-      if (!isOutage(error as MusterError)) throw error;
-      await pause(POLL_MS, undefined, { ref: false });
-    }
-  }
-  return rollout;
-}
-
-function isOutage({ code, problem }: MusterError): boolean {
-  return code !== 'CLOSED' && Number(problem?.status ?? 503) >= 500 && code !== 'NOT_CAPABLE';
 }
 
 function describeError({ message, problem }: MusterError): string {

@@ -16,7 +16,7 @@ export function queryPeers(member: Member): QueryPeers {
       others.map(async ({ id, name }) => {
         // A disconnected member is skipped, since its clients move to other members.
         const answer = member.isConnected(id) ? await ask(member, id, question) : undefined;
-        return { server: `member ${name || id.toString(16)}`, answer };
+        return { server: `member ${name || id.toString(16)}`, isMember: true, answer };
       }),
     );
   };

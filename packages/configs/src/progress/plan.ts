@@ -46,7 +46,8 @@ function parsePlan({ now, force, steps, every, minCalls, skipsTrial }: PlanOptio
     throw new FieldError('now', 'either now, which skips the trial, or steps, every and minCalls', 'query');
 
   const overrules = force ? { force } : {};
-  if (now || (skipsTrial && !asksForTrial)) return { steps: [], every: 0, now: true, ...overrules };
+  if (now) return { steps: [], every: 0, now, isKillSwitch: true, ...overrules };
+  if (skipsTrial && !asksForTrial) return { steps: [], every: 0, now: true, ...overrules };
 
   return {
     steps: parseSteps(steps ?? DEFAULTS.steps),

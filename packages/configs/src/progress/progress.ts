@@ -1,6 +1,6 @@
 /** The part of a change's record that its rollout writes, and what follows from it for each reader. */
 import { crc32c, utf8 } from '@muster/base';
-import type { ConfigRollout } from '@muster/contract';
+import type { ConfigHiding, ConfigRollout } from '@muster/contract';
 
 /** A change is open while it is `offered` or on `trial`. The other states are final. */
 export type RolloutState = 'offered' | 'trial' | 'promoted' | 'refused' | 'rolled-back' | 'replaced';
@@ -15,6 +15,8 @@ export type Plan = {
   readonly minCalls?: number;
   /** The change goes before the other changes that share its readers. */
   readonly now?: true;
+  /** The author has asked for `now`, which a rollback only implies. The change then fails if it is hidden from a reader. */
+  readonly isKillSwitch?: true;
   /** Refusals do not end the change. */
   readonly force?: true;
 };
@@ -58,6 +60,10 @@ export type Progress = {
   readonly passedOver?: readonly string[];
   /** The services that were offered the change, each with a configuration of it that they read. */
   readonly affected?: readonly { readonly name: string; readonly ns: string; readonly service: string }[];
+  /** The higher layers that keep changed fields from running readers. */
+  readonly hidden?: readonly ConfigHiding[];
+  /** What the readers follow whose value stays the same, each as `hashSelection` names it. */
+  readonly unaltered?: readonly string[];
   /** The new fields that no reader has kept. */
   readonly ignored?: readonly string[];
   /** Why the change was refused, rolled back or replaced, or promoted in spite of something. */

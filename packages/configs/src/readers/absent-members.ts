@@ -6,10 +6,7 @@ import { CALLER_RETURN_MS } from '@muster/contract';
 export const SILENCE_MS = CALLER_RETURN_MS + 2000;
 const PROBE_MS = 1000;
 
-type Answers = readonly { readonly server: string; readonly report: unknown }[];
-
-/** A gateway that is listed has a lease, so it runs even if it cannot be reached. One that has ended drops out of the list. */
-const isMember = (server: string) => server.startsWith('member ');
+type Answers = readonly { readonly server: string; readonly isMember?: boolean; readonly report: unknown }[];
 
 export class AbsentMembers {
   readonly #clock: Clock;
@@ -28,7 +25,8 @@ export class AbsentMembers {
   /** Takes the answers of all other servers to one question. */
   note(answers: Answers): void {
     const nowMs = this.#clock.nowMs();
-    const silent = answers.filter(({ server, report }) => !report && isMember(server));
+    // A gateway that is listed has a lease, so it runs even if it cannot be reached. One that has ended drops out of the list.
+    const silent = answers.filter(({ isMember, report }) => isMember && !report);
     this.#sinceMs = new Map(silent.map(({ server }) => [server, this.#sinceMs.get(server) ?? nowMs]));
 
     if (silent.length > 0 && !this.#isProbing) void this.#probeWhileAbsent();

@@ -116,7 +116,7 @@ export class Readers {
       this.#report(question),
       this.#query.ask(toPeerQuestion(question), client) ?? [],
     ]);
-    const answers = others?.map(({ server, report }) => ({ server, report: report ?? undefined }));
+    const answers = others?.map((answer) => ({ ...answer, report: answer.report ?? undefined }));
     const reports = [own, ...(answers ?? []).map(({ report }) => report)].flatMap((report) => report ?? []);
 
     const readers = mergeRows(reports.map((report) => listRows(report, question.layers)));

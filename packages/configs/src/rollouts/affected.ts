@@ -1,11 +1,12 @@
-/** Notes which services a change concerns, so that their events name it. */
-
+/** Notes whom a change concerns: the services whose events name it, and the readers that it leaves alone. */
+import { crc32c, utf8 } from '@muster/base';
 import type { Progress } from '../progress/progress.ts';
-import type { ReaderFacts } from '../readers/facts.ts';
+import type { Census, ReaderFacts } from '../readers/facts.ts';
 import { isConcerned } from '../readers/standing.ts';
 
 /** A change names at most this many pairs of a configuration and a service. */
 const PAIRS_MAX = 1000;
+const SELECTIONS_MAX = 4000;
 
 /** Adds the services of the readers whose value the change alters. A copy of a service in a lane does not count. */
 export function noteAffected(
@@ -25,4 +26,26 @@ export function noteAffected(
       }
   }
   return pairs.size > 0 ? { ...progress, affected: [...pairs.values()] } : progress;
+}
+
+const hashSelection = ({ names, ns, lane }: ReaderFacts): string =>
+  crc32c(utf8(JSON.stringify([names, ns, lane]))).toString(36);
+
+/** Notes the selections whose value stays the same, because the readers no longer tell that once the change has ended. */
+export function noteUnaltered(progress: Progress, readers: readonly ReaderFacts[]): Progress {
+  const unaltered = new Set(readers.filter(({ proposed }) => proposed === 'same').map(hashSelection));
+  if (unaltered.size === 0 && !progress.unaltered) return progress;
+
+  for (const reader of readers.filter(isConcerned)) unaltered.delete(hashSelection(reader));
+  return { ...progress, unaltered: [...unaltered].slice(0, SELECTIONS_MAX) };
+}
+
+/** Leaves out the readers that have confirmed a value which the change did not alter. Those that need attention stay. */
+export function omitUnaltered({ unaltered }: Progress, census: Census): Census {
+  if (!unaltered) return census;
+
+  const hashes = new Set(unaltered);
+  const isBystander = (reader: ReaderFacts): boolean =>
+    !isConcerned(reader) && reader.current === 'taken' && hashes.has(hashSelection(reader));
+  return { ...census, readers: census.readers.filter((reader) => !isBystander(reader)) };
 }

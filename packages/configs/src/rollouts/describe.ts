@@ -6,32 +6,25 @@ import { countReaders, summarize } from '../readers/standing.ts';
 import { omitUndefined } from '../store/history.ts';
 import { toConfigLayer } from '../store/layer-id.ts';
 import type { Change, Proposal, Version } from '../store/records.ts';
+import { omitUnaltered } from './affected.ts';
 import { describeWaits } from './reasons.ts';
 import { listWaits } from './waits.ts';
 
 export function describeChange(change: Change, summary: Summary): ConfigRollout {
-  const {
-    state,
-    done = false,
-    reason,
-    held,
-    evidence,
-    plan,
-    step,
-    ignored,
-    trial,
-    changedAtMs,
-  } = change.progress;
+  const { progress } = change;
+  const { state, done = false, plan, step, trial, changedAtMs } = progress;
+  const { reason, held, evidence, hidden, ignored } = progress;
 
   return {
     ...describeProposal(change),
     state,
     done,
-    ...omitUndefined({ reason, held, evidence, minCalls: plan.minCalls }),
+    ...omitUndefined({ reason, held, evidence, minCalls: plan.minCalls, now: plan.isKillSwitch }),
     changedAt: new Date(changedAtMs).toISOString(),
     ...(step > 0 && { step: step - 1 }),
     ...(plan.steps.length > 0 && { steps: [...plan.steps], every: plan.every }),
     ...summary,
+    ...(hidden && { hidden: [...hidden] }),
     ...(ignored && { ignored: [...ignored] }),
     ...(trial.length > 0 && { services: trial.map(describeGroup) }),
   };
@@ -68,7 +61,8 @@ export function describeUnchanged(
 export function describeLive(change: Change, census: Census): ConfigRollout {
   const { progress, layers } = change;
   const reason = progress.reason ?? describeWaits(progress, listWaits(progress, census));
-  return { ...describeChange(change, summarize(census, layers)), ...(reason !== undefined && { reason }) };
+  const summary = summarize(omitUnaltered(progress, census), layers);
+  return { ...describeChange(change, summary), ...(reason !== undefined && { reason }) };
 }
 
 function describeProposal({ id, startedAt, by, for: actsFor, note, replaces, layers }: Proposal) {

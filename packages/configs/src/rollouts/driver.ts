@@ -1,9 +1,11 @@
 /** Carries one change through its life on the elected server: it gathers the facts, lets `decide` choose, and stores the result. */
 import { assertNever } from '@muster/base';
+import type { ConfigHiding } from '@muster/contract';
 import type { RankedInstance, ServiceTrial, TrialEvaluator, TrialVerdict } from '../harm/trial.ts';
 import { isNamed, isOpen, type Progress, type TrialGroup } from '../progress/progress.ts';
-import type { Census } from '../readers/facts.ts';
+import type { Census, ReaderFacts } from '../readers/facts.ts';
 import type { Readers } from '../readers/readers.ts';
+import { hasLeft } from '../readers/standing.ts';
 import type { StoreParts } from '../store/parts.ts';
 import type { Change } from '../store/records.ts';
 import { type Decision, decide, type Situation } from './decide.ts';
@@ -20,6 +22,8 @@ export type RolloutHost = Pick<StoreParts, 'store' | 'table'> & {
   readonly writer: Pick<StoreParts['writer'], 'advance'>;
   readonly readers: Pick<Readers, 'gather'>;
   readonly evaluator: TrialEvaluator;
+  /** Lists the higher layers that keep an open change from these readers. */
+  readonly findHiding: (change: Change, readers: readonly ReaderFacts[]) => Promise<ConfigHiding[]>;
   /** Is told the outcome of each change that this server marks as done. */
   readonly onDone?: (state: Progress['state']) => void;
 };
@@ -47,7 +51,8 @@ export class Driver {
     const decision = decide(situation);
     if (decision.action === 'wait') return choosePauseMs(situation, before);
 
-    const next = await this.#plan(change, situation, decision);
+    const noted = await this.#noteHiding(change, situation, decision);
+    const next = await this.#plan(change, noted, decision);
     if (await writer.advance(change, next)) this.#noteTransition(change, next);
     return PAUSE_MS.most;
   }
@@ -64,6 +69,18 @@ export class Driver {
     const verdicts = await this.#evaluate(change.id, progress, cohorts, overtimeMs);
 
     return { progress, census, cohorts, waits, timing, verdicts };
+  }
+
+  /** Looks for higher layers whenever the value is about to go to more readers. */
+  async #noteHiding(change: Change, situation: Situation, decision: Decision): Promise<Situation> {
+    const spreads =
+      decision.action === 'step' || (decision.action === 'end' && decision.state === 'promoted');
+    if (!spreads) return situation;
+
+    const running = situation.census.readers.filter((reader) => !hasLeft(reader));
+    const hidden = await this.#host.findHiding(change, running);
+    const { hidden: _, ...progress } = situation.progress;
+    return { ...situation, progress: hidden.length > 0 ? { ...progress, hidden } : progress };
   }
 
   async #plan(change: Change, situation: Situation, decision: Exclude<Decision, { action: 'wait' }>) {

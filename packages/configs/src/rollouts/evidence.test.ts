@@ -65,6 +65,7 @@ class Scene {
     const clock = { nowMs: () => this.nowMs, wallMs: () => 0 };
     this.#driver = new Driver({
       evaluator,
+      findHiding: async () => [],
       store: { clock, session: { context: { log: { info() {} } } } },
       table: { records: {}, getChange: () => this.change },
       readers: { gather: async () => this.#takeCensus() },

@@ -1,7 +1,9 @@
 /** Answers clients about changes, with their permissions. */
-import { type ConfigRollout, type ConfigRolloutPatch, KvError } from '@muster/contract';
+import { type ConfigHiding, type ConfigRollout, type ConfigRolloutPatch, KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
+import { hasLeft, summarizeFinally } from '../readers/standing.ts';
 import type { CommandHost, WriteOptions, Written } from '../store/commands.ts';
+import { findHidingOfRepetition } from '../store/hiding.ts';
 import { describeLayer, type LayerId } from '../store/layer-id.ts';
 import type { StoreParts } from '../store/parts.ts';
 import type { Change } from '../store/records.ts';
@@ -36,7 +38,11 @@ export class RolloutRequests {
   }
 
   /** Waits for what a write has begun, and describes it. */
-  async conclude(written: Written, options: WaitOptions, call: CallOptions): Promise<ConfigRollout> {
+  async conclude(
+    written: Written,
+    options: WriteOptions & WaitOptions,
+    call: CallOptions,
+  ): Promise<ConfigRollout> {
     if (written.kind === 'planned') return describePlan(written.proposal, written.effects);
     if (written.kind === 'offered') return this.#follow(written.change, options);
 
@@ -45,8 +51,27 @@ export class RolloutRequests {
     const { until, ...patience } = options.wait ?? DEFAULT_WAIT;
     const ms = until === 'offered' ? DEFAULT_WAIT.ms : patience.ms;
     const revision = table.records.markerRevision;
-    const summary = await this.#rollouts.confirm(written.layers, revision, { ...patience, ms }, call.caller);
-    return describeUnchanged(written.layers, summary, store.clock.wallMs());
+    const census = await this.#rollouts.confirm(written.layers, revision, { ...patience, ms }, call.caller);
+    const rollout = describeUnchanged(
+      written.layers,
+      summarizeFinally(census, written.layers),
+      store.clock.wallMs(),
+    );
+    if (!options.now) return rollout;
+
+    // A kill switch that has failed because it is hidden must fail again.
+    const running = census.readers.filter((reader) => !hasLeft(reader));
+    const hidden = await findHidingOfRepetition(this.#parts, written.layers, running);
+    return { ...rollout, now: true, ...(hidden.length > 0 && { hidden }) };
+  }
+
+  /** Names the hidden fields only for the higher layers that the client may read. */
+  async concealFields(rollout: ConfigRollout, call: CallOptions): Promise<ConfigRollout> {
+    if (!rollout.hidden) return rollout;
+
+    const readable = await this.#parts.access.filterReadable(rollout.hidden, call);
+    const hidden = rollout.hidden.map((hiding) => (readable.includes(hiding) ? hiding : omitFields(hiding)));
+    return { ...rollout, hidden };
   }
 
   /** See `Configs.getRollout`. */
@@ -137,6 +162,8 @@ export class RolloutRequests {
   }
 }
 
+const omitFields = ({ fields: _, ...hiding }: ConfigHiding): ConfigHiding => hiding;
+
 /** One `apply` can change configurations that the client may not read. */
 function hideOtherLayers(rollout: ConfigRollout, change: Change, readable: Change['layers']): ConfigRollout {
   if (readable.length === change.layers.length) return rollout;
@@ -144,5 +171,6 @@ function hideOtherLayers(rollout: ConfigRollout, change: Change, readable: Chang
   const isReadable = (layer: LayerId) => findCandidate({ layers: readable }, layer) !== undefined;
   const { ignored: _, services: _services, ...rest } = rollout;
   const attention = rollout.attention.filter(({ layers }) => layers.some(isReadable));
-  return { ...rest, layers: rollout.layers.filter(isReadable), attention };
+  const hidden = rollout.hidden?.map(omitFields);
+  return { ...rest, layers: rollout.layers.filter(isReadable), attention, ...(hidden && { hidden }) };
 }

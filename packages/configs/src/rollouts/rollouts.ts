@@ -4,7 +4,6 @@ import { deferred, onAbort, sleep, waitAtMost } from '@muster/base';
 import { type ConfigRollout, KvError } from '@muster/contract';
 import { endProgress } from '../progress/plan.ts';
 import { isOpen, type Progress } from '../progress/progress.ts';
-import { summarizeFinally } from '../readers/standing.ts';
 import type { LayerId } from '../store/layer-id.ts';
 import type { Change } from '../store/records.ts';
 import { describeChange, describeLive } from './describe.ts';
@@ -85,7 +84,7 @@ export class Rollouts {
   }
 
   /**
-   * Tells whether the readers of layers have their promoted values, for a write that changes nothing. It waits a bounded time for
+   * Takes a census that shows whether the readers of layers have their promoted values, for a write that changes nothing. It waits a bounded time for
    * readers that are about to confirm them.
    */
   async confirm(layers: readonly LayerId[], revision: number, { ms, signal }: Patience, client?: ClientId) {
@@ -100,7 +99,7 @@ export class Rollouts {
 
       const waitedMs = clock.nowMs() - startMs;
       const leftMs = (isSlow ? ms : Math.min(ms, PATIENCE_MS.silent)) - waitedMs;
-      if (!isComing || leftMs <= 0 || signal?.aborted) return summarizeFinally(census, layers);
+      if (!isComing || leftMs <= 0 || signal?.aborted) return census;
 
       await sleep(clock, Math.min(leftMs, POLL_MS, 1 + waitedMs), signal);
     }

@@ -4,7 +4,7 @@ import { endProgress } from '../progress/plan.ts';
 import type { Progress } from '../progress/progress.ts';
 import { hasLeft, isConcerned, summarize, summarizeFinally } from '../readers/standing.ts';
 import { omitUndefined } from '../store/history.ts';
-import { noteAffected } from './affected.ts';
+import { noteAffected, noteUnaltered, omitUnaltered } from './affected.ts';
 import type { Ending, Situation } from './decide.ts';
 import { addUpSteps } from './evidence.ts';
 import { type Layer, listIgnored } from './ignored.ts';
@@ -69,12 +69,16 @@ export function planEnd(situation: Situation, layers: Layers, ending: Ending, wa
 }
 
 export function planFinish({ progress, census }: Situation, layers: Layers): Progress {
-  return { ...progress, done: true, outcome: summarizeFinally(census, layers) };
+  return { ...progress, done: true, outcome: summarizeFinally(omitUnaltered(progress, census), layers) };
 }
 
 function noteReaders({ progress, census }: Situation, layers: Layers): Progress {
   const names = layers.map(({ name }) => name);
-  const { ignored: before, ...rest } = noteAffected(progress, names, census.readers);
+  const { ignored: before, ...rest } = noteAffected(
+    noteUnaltered(progress, census.readers),
+    names,
+    census.readers,
+  );
   const accepted = census.readers.filter((reader) => isConcerned(reader) && hasAccepted(reader));
   const ignored = accepted.length > 0 ? listIgnored(layers, accepted) : before;
   return ignored?.length ? { ...rest, ignored } : rest;

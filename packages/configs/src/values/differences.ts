@@ -58,6 +58,56 @@ export function listDifferences(before: string | undefined, after: string | unde
   return differences;
 }
 
+/** The JSON of one layer before and after a change. `undefined` stands for no value. */
+type LayerEdit = { readonly before: string | undefined; readonly after: string | undefined };
+
+type Override = {
+  readonly path: string;
+  /** The index of the highest layer that has a value there. */
+  readonly layer: number;
+  /** That value is the one which the change means to give. */
+  readonly isEqual: boolean;
+};
+
+type Trees = readonly [old: Tree | undefined, now: Tree | undefined];
+
+/** Lists the changed paths of a layer for which a higher one has a value, unless the same change writes that value too. */
+export function listOverrides(edit: LayerEdit, uppers: readonly LayerEdit[]): Override[] {
+  const overrides: Override[] = [];
+  const visit = (path: string, [old, now]: Trees, above: readonly Trees[]): void => {
+    const layer = above.findLastIndex(([, tree]) => tree !== undefined);
+    if (layer < 0) return;
+
+    const names = listNamesToCompare(old, now);
+    for (const name of names) {
+      const inner = above.map(([was, is]): Trees => [getCover(was, name), getCover(is, name)]);
+      visit(extendPath(path, name), [getMember(old, name), getMember(now, name)], inner);
+    }
+
+    const [former, winner] = above[layer] as Trees;
+    if (names.size > 0 || areTreesEqual(old, now) || !areTreesEqual(former, winner)) return;
+    overrides.push({ path, layer, isEqual: areTreesEqual(winner, now) });
+  };
+
+  visit('', readEdit(edit), uppers.map(readEdit));
+  return overrides;
+}
+
+function readEdit({ before, after }: LayerEdit): Trees {
+  const old = before === undefined ? undefined : readTree(before);
+  if (after === before) return [old, old];
+  return [old, after === undefined ? undefined : readTree(after)];
+}
+
+/** In a higher layer, any other value than an object also covers all paths below it. */
+function getCover(tree: Tree | undefined, name: string): Tree | undefined {
+  return tree instanceof Map ? tree.get(name) : tree;
+}
+
+function areTreesEqual(a: Tree | undefined, b: Tree | undefined): boolean {
+  return a === b || (a !== undefined && b !== undefined && writeCanonical(a) === writeCanonical(b));
+}
+
 /** Returns no names if either side is another value than an object. */
 function listNamesToCompare(old: Tree = new Map(), now: Tree = new Map()): Set<string> {
   return new Set(old instanceof Map && now instanceof Map ? [...old.keys(), ...now.keys()] : []);

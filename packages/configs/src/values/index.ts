@@ -3,6 +3,7 @@ export {
   areValuesEqual,
   hideValues,
   listDifferences,
+  listOverrides,
   summarizeFields,
   toCanonicalJson,
 } from './differences.ts';

@@ -2271,6 +2271,19 @@ export interface components {
             /** @description How their merged value would change. */
             differences: components["schemas"]["ConfigDifference"][];
         };
+        /** @description A higher layer that has other values for fields which a change touches, so that its readers do not get those. */
+        ConfigHiding: {
+            /** @description The name of the higher layer's configuration. */
+            name: string;
+            /** @description The higher layer's namespace. */
+            ns: string;
+            /** @description The higher layer's lane, if it has one. */
+            lane?: string;
+            /** @description The number of running readers from which it hides the change, or a part of it. */
+            readers: number;
+            /** @description The first 10 of those fields. They are left out for a secret, and for a layer that the client may not read. */
+            fields?: string[];
+        };
         /**
          * @description How far a change has come. `unchanged` means that there was nothing to change, and `planned` is a dry run.
          * @enum {string}
@@ -2314,6 +2327,10 @@ export interface components {
             every?: number;
             /** @description The calls that its trial must see. */
             minCalls?: number;
+            /** @description It was made with `now`, so it is no success while it is `hidden`. */
+            now?: boolean;
+            /** @description At most 20 higher layers that hide it from running readers. */
+            hidden?: components["schemas"]["ConfigHiding"][];
             /** @description The ids of the changes under way that it has ended. */
             replaces?: string[];
             /** @description The layers that it changes. */
@@ -2535,7 +2552,7 @@ export interface components {
             compactRevision?: number;
             /** @description A busy server that ends a subscription says how long to wait before the next attempt. */
             retryAfterMs?: number;
-            /** @description With `CONFIG_REFUSED`, the change that was refused, rolled back or replaced. */
+            /** @description With `CONFIG_REFUSED`, the change that was refused, rolled back or replaced. With `CONFIG_UNCONFIRMED`, the change that stands. */
             rollout?: components["schemas"]["ConfigRollout"];
             /** @description The mistakes in the texts of configurations. */
             mistakes?: components["schemas"]["ConfigMistake"][];
@@ -2708,7 +2725,7 @@ export interface components {
         changeNote: components["schemas"]["Reason"];
         /** @description For whom the login acts. The login remains the author. */
         changeBy: string;
-        /** @description Skips the trial, as for a kill switch. Readers can still refuse the value. */
+        /** @description Skips the trial, as for a kill switch. Readers can still refuse the value. If a higher layer hides it from a running reader, the change stands, but gets 409 `CONFIG_UNCONFIRMED`. */
         changeNow: boolean;
         /** @description Overrules the readers' refusals. */
         changeForce: boolean;
@@ -5340,7 +5357,7 @@ export interface operations {
                 note?: components["parameters"]["changeNote"];
                 /** @description For whom the login acts. The login remains the author. */
                 by?: components["parameters"]["changeBy"];
-                /** @description Skips the trial, as for a kill switch. Readers can still refuse the value. */
+                /** @description Skips the trial, as for a kill switch. Readers can still refuse the value. If a higher layer hides it from a running reader, the change stands, but gets 409 `CONFIG_UNCONFIRMED`. */
                 now?: components["parameters"]["changeNow"];
                 /** @description Overrules the readers' refusals. */
                 force?: components["parameters"]["changeForce"];
@@ -5503,7 +5520,7 @@ export interface operations {
                 note?: components["parameters"]["changeNote"];
                 /** @description For whom the login acts. The login remains the author. */
                 by?: components["parameters"]["changeBy"];
-                /** @description Skips the trial, as for a kill switch. Readers can still refuse the value. */
+                /** @description Skips the trial, as for a kill switch. Readers can still refuse the value. If a higher layer hides it from a running reader, the change stands, but gets 409 `CONFIG_UNCONFIRMED`. */
                 now?: components["parameters"]["changeNow"];
                 /** @description Overrules the readers' refusals. */
                 force?: components["parameters"]["changeForce"];
@@ -5578,7 +5595,7 @@ export interface operations {
                 note?: components["parameters"]["changeNote"];
                 /** @description For whom the login acts. The login remains the author. */
                 by?: components["parameters"]["changeBy"];
-                /** @description Skips the trial, as for a kill switch. Readers can still refuse the value. */
+                /** @description Skips the trial, as for a kill switch. Readers can still refuse the value. If a higher layer hides it from a running reader, the change stands, but gets 409 `CONFIG_UNCONFIRMED`. */
                 now?: components["parameters"]["changeNow"];
                 /** @description Overrules the readers' refusals. */
                 force?: components["parameters"]["changeForce"];
@@ -5948,7 +5965,7 @@ export interface operations {
                 note?: components["parameters"]["changeNote"];
                 /** @description For whom the login acts. The login remains the author. */
                 by?: components["parameters"]["changeBy"];
-                /** @description Skips the trial, as for a kill switch. Readers can still refuse the value. */
+                /** @description Skips the trial, as for a kill switch. Readers can still refuse the value. If a higher layer hides it from a running reader, the change stands, but gets 409 `CONFIG_UNCONFIRMED`. */
                 now?: components["parameters"]["changeNow"];
                 /** @description Overrules the readers' refusals. */
                 force?: components["parameters"]["changeForce"];

@@ -158,7 +158,11 @@ export class Gateways {
     return this.#session
       .call((call) => api.askMembers({ question }, call), LIST_MS)
       .then(({ answers }) =>
-        answers.map(({ server, answer }) => ({ server, answer: answer.length > 0 ? answer : undefined })),
+        answers.map(({ server, answer }) => ({
+          server,
+          isMember: true,
+          answer: answer.length > 0 ? answer : undefined,
+        })),
       )
       .catch(() => [{ server: 'the cluster itself', answer: undefined }]);
   }

@@ -4,10 +4,18 @@ import { type Steps, utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 
-/** `answer` is `undefined` if the server times out or does not understand the question. */
-export type ServerAnswer = { readonly server: string; readonly answer: Uint8Array | undefined };
+/** One of the other servers. */
+type Peer = {
+  /** Its name for people, such as `member m1`. */
+  readonly server: string;
+  /** It is a member of the cluster, and no stand-alone gateway. */
+  readonly isMember?: boolean;
+};
 
-/** Asks all other servers, and names each like `member m1`. It resolves with `undefined` if the other servers cannot be listed. */
+/** `answer` is `undefined` if the server times out or does not understand the question. */
+export type ServerAnswer = Peer & { readonly answer: Uint8Array | undefined };
+
+/** Asks all other servers. It resolves with `undefined` if the other servers cannot be listed. */
 export type QueryPeers = (question: Uint8Array) => Promise<readonly ServerAnswer[] | undefined>;
 
 type PeerQueryKind<Question, Report> = {
@@ -19,8 +27,7 @@ type PeerQueryKind<Question, Report> = {
   report(questions: readonly Question[]): Steps<Report[] | Promise<Report[]>>;
 };
 
-type MemberReports<Report> =
-  readonly { readonly server: string; readonly report: Report | undefined }[] | undefined;
+type MemberReports<Report> = readonly (Peer & { readonly report: Report | undefined })[] | undefined;
 
 type PendingQuestion<Question, Report> = {
   readonly question: Question;
@@ -95,7 +102,7 @@ export class PeerQuery<Question, Report> {
         const answers = await queryPeers(utf8(JSON.stringify(message)));
         const reports = answers?.map(({ answer }) => answer && (JSON.parse(utf8Text(answer)) as Report[]));
         for (const [at, { resolve }] of batch.entries())
-          resolve(answers?.map(({ server }, i) => ({ server, report: reports?.[i]?.[at] })));
+          resolve(answers?.map(({ answer: _, ...peer }, i) => ({ ...peer, report: reports?.[i]?.[at] })));
       } catch (error) {
         for (const { reject } of batch) reject(error);
       }

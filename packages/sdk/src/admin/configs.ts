@@ -9,19 +9,13 @@ import type {
   ConfigReaderList,
   ConfigRollout,
 } from '@muster/contract';
+import { describeRolloutFailure, toRolloutExitStatus } from '@muster/contract';
 import { type Duration, durationMs } from '../core/duration.ts';
-import { CALL_TIMEOUT_MS, CONFIG_OFFER_TIMEOUT_MS } from '../core/limits.ts';
-import type { ApiRequest, Query } from './request.ts';
-
-/** Names one layer of a configuration. */
-type Layer = {
-  /** The name of the configuration, such as `orders` or `tenants/acme`. */
-  readonly name: string;
-  /** The namespace. Default: that of the client. */
-  readonly ns?: string | undefined;
-  /** The lane within the namespace. Default: none. */
-  readonly lane?: string | undefined;
-};
+import { MusterError } from '../core/errors.ts';
+import { CONFIG_OFFER_TIMEOUT_MS } from '../core/limits.ts';
+import { awaitChange, type ChangeFollower, findGoal } from './config-change.ts';
+import { type Layer, locate, type Poll, poll, readRollout, toConditions } from './config-requests.ts';
+import type { ApiRequest } from './request.ts';
 
 type ListOptions = Omit<Layer, 'name'> & {
   /** Lists the layers of all namespaces. Default: false. */
@@ -44,13 +38,6 @@ type Version = {
   readonly version?: number | undefined;
 };
 
-type Poll = {
-  /** The `ETag` of an earlier response. The status is 304 if that is still current. Default: none. */
-  readonly ifNoneMatch?: string | undefined;
-  /** With `ifNoneMatch`, how long to wait for a change, such as `30s`. Default: no wait. */
-  readonly wait?: Duration | undefined;
-};
-
 /** How a change is rolled out. */
 type ChangeOptions = {
   /** Says in the history why the change was made. Default: none. */
@@ -69,11 +56,14 @@ type ChangeOptions = {
   readonly minCalls?: number | undefined;
   /** Changes nothing, and says what readers would get. Default: false. */
   readonly dryRun?: boolean | undefined;
+} & Patience;
+
+type Patience = {
   /**
-   * How long the response may wait until the rollout is `done`, such as `1m`. With 0 it comes at once. By default it comes
-   * when the readers have answered the offer.
+   * How long the call may wait until the change is `done`, such as `1m`. By default it waits for as long as that takes. With 0 it
+   * resolves at once, and with `offer` when the readers have answered the offer, so the change may still fail afterwards.
    */
-  readonly wait?: Duration | undefined;
+  readonly wait?: Duration | 'offer' | undefined;
 };
 
 type Conditions = {
@@ -92,41 +82,44 @@ type Source = {
   readonly secret?: boolean | undefined;
 };
 
-function locate({ name, ns, lane }: Layer, part = '', query: Query = {}) {
-  return { path: `/v1/configs/${encodeURIComponent(name)}${part}`, query: { ns, lane, ...query } };
-}
-
-function toConditions(ifMatch: string | undefined, ifNoneMatch: string | undefined): Record<string, string> {
-  return { ...(ifMatch && { 'if-match': ifMatch }), ...(ifNoneMatch && { 'if-none-match': ifNoneMatch }) };
-}
-
-/** Makes a read a long poll, if the options ask for one. */
-function poll<T>(request: ApiRequest<T>, { ifNoneMatch, wait }: Poll): ApiRequest<T> {
-  const headers = toConditions(undefined, ifNoneMatch);
-  if (!wait) return { ...request, headers };
-  const timeout = durationMs(wait, 'wait') + CALL_TIMEOUT_MS;
-  return { ...request, headers, query: { ...request.query, wait }, timeout, isLongPoll: true };
-}
-
 /** Adds to a write what all changes have in common. */
 function change(request: ApiRequest, options: ChangeOptions & Conditions): ApiRequest<ConfigRollout> {
   const { note, by, now, force, steps, every, minCalls, dryRun, wait, ifMatch, ifNoneMatch } = options;
-  const waitMs = wait === undefined ? undefined : durationMs(wait, 'wait');
+  const waitMs = toWaitMs(wait);
   const prefer = waitMs ? `wait=${Math.ceil(waitMs / 1000)}` : 'respond-async';
   return {
     ...(request as ApiRequest<ConfigRollout>),
     query: { ...request.query, note, by, now, force, steps: steps?.map(String), every, minCalls, dryRun },
-    headers: { ...toConditions(ifMatch, ifNoneMatch), ...(wait !== undefined && { prefer }) },
-    timeout: CONFIG_OFFER_TIMEOUT_MS + (waitMs ?? 0),
+    headers: { ...toConditions(ifMatch, ifNoneMatch), ...(wait !== 'offer' && { prefer }) },
+    timeout: CONFIG_OFFER_TIMEOUT_MS + waitMs,
+    ...(wait === undefined && { conclude: followToEnd }),
+    ...(waitMs > 0 && { conclude: async (rollout) => requireSuccess(rollout, findGoal(rollout)) }),
   };
 }
 
+const toWaitMs = (wait: Patience['wait']): number =>
+  wait === undefined || wait === 'offer' ? 0 : durationMs(wait, 'wait');
+
+async function followToEnd(first: ConfigRollout, follower: ChangeFollower): Promise<ConfigRollout> {
+  return requireSuccess(await awaitChange(first, follower), findGoal(first));
+}
+
+/** Throws where the command would exit with another status than 0. */
+function requireSuccess(rollout: ConfigRollout, goal: 'rolled-back' | undefined): ConfigRollout {
+  const exitStatus = toRolloutExitStatus(rollout, goal);
+  if (exitStatus === 0) return rollout;
+
+  const refusal =
+    exitStatus === 6 ? { code: 'CONFIG_REFUSED', status: 422 } : { code: 'CONFIG_UNCONFIRMED', status: 409 };
+  throw MusterError.fromProblem({ ...refusal, detail: describeRolloutFailure(rollout, goal), rollout });
+}
+
 /**
- * Reads and changes shared configuration. A change that readers refuse, or that is rolled back while the call waits, rejects with
- * `CONFIG_REFUSED`, and its `problem.rollout` says why.
+ * Reads and changes shared configuration. `send` waits for the end of a change, and resolves only if every reader has it. It rejects
+ * with `CONFIG_REFUSED` if the change does not stand, and otherwise with `CONFIG_UNCONFIRMED`. `problem.rollout` says why.
  *
  * @example
- * await send(muster, configs.set({ name: 'orders' }, { text: 'rate: 20', format: 'yaml' }, { wait: '1m' }));
+ * await send(muster, configs.set({ name: 'orders' }, { text: 'rate: 20', format: 'yaml' }));
  */
 export const configs = {
   /** Lists the configurations that the client may read, with their layers and the state of their readers. */
@@ -192,19 +185,20 @@ export const configs = {
   },
 
   /** Reads a rollout of the layer. */
-  rollout(
-    layer: Layer,
-    options: Poll & {
-      /** The `id` of the rollout. Default: the layer's latest. */
-      readonly id?: string | undefined;
-    } = {},
-  ): ApiRequest<ConfigRollout> {
-    return poll(locate(layer, '/rollout', { id: options.id }), options);
-  },
+  rollout: readRollout,
 
   /** Ends a rollout by hand: the one with this `id`, or else the layer's latest. */
-  endRollout(layer: Layer, state: 'promoted' | 'rolled-back', id?: string): ApiRequest<ConfigRollout> {
-    return { method: 'PATCH', ...locate(layer, '/rollout', { id }), body: { state } };
+  endRollout(
+    layer: Layer,
+    state: 'promoted' | 'rolled-back',
+    id?: string,
+    options: {
+      /** With 0 the call resolves at once. By default it waits until the readers have followed. */
+      readonly wait?: 0 | undefined;
+    } = {},
+  ): ApiRequest<ConfigRollout> {
+    const request = { method: 'PATCH', ...locate(layer, '/rollout', { id }), body: { state } } as const;
+    return options.wait === 0 ? request : { ...request, conclude: followToEnd };
   },
 
   /** Returns to `version`. Without one, it ends a change under way, or else returns to the promoted version before the current one. */

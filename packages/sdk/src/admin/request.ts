@@ -1,7 +1,9 @@
 /** A request as data, and the one function that sends it. */
-import { utf8Text } from '@muster/base';
+import { type Clock, onAbort, utf8Text } from '@muster/base';
 import type { Client } from '../client.ts';
+import { durationMs } from '../core/duration.ts';
 import { MusterError } from '../core/errors.ts';
+import { CALL_TIMEOUT_MS } from '../core/limits.ts';
 import { checkOptions, omitUndefined } from '../core/options.ts';
 import { explainUnknownPath, type FieldNeeds, omitUnknownFields } from '../transport/optional-fields.ts';
 import { CALL_OPTIONS, type CallOptions, parseJsonBody } from '../transport/rest-client.ts';
@@ -31,8 +33,20 @@ export type ApiRequest<T = unknown> = {
   readonly isLongPoll?: boolean;
   /** Says which fields are left out if an older server does not offer them. By default that server's refusal stands. */
   readonly needs?: FieldNeeds;
+  /** Waits for the end of what the request has begun, and gives the final body. By default the response is the end. */
+  conclude?(first: T, follower: Follower): Promise<T>;
   /** Only carries the type. It is never set, and has no default. */
   readonly returns?: T;
+};
+
+/** What it takes to follow something that a request has begun. */
+export type Follower = {
+  /** Sends a request once. The server may hold it for `waitMs`. */
+  poll<T>(request: ApiRequest<T>, waitMs: number): Promise<ApiResponse<T>>;
+  /** The clock for pauses. */
+  readonly clock: Clock;
+  /** Ends the following. Default: none. */
+  readonly signal?: AbortSignal | undefined;
 };
 
 /** `body` is parsed if it is JSON, is `undefined` if it is empty, and is otherwise text. */
@@ -74,8 +88,9 @@ export async function send<T>(
   } = {},
 ): Promise<ApiResponse<T>> {
   checkOptions('send', options, { retry: 1, ...CALL_OPTIONS });
-  const { restClient, warnings } = SOCKET_CONTEXTS.get(client) ?? {};
-  if (!restClient) throw new MusterError('BAD_REQUEST', 'expected a client from connect()');
+  const { restClient, warnings, clock } = SOCKET_CONTEXTS.get(client) ?? {};
+  if (!restClient || !clock) throw new MusterError('BAD_REQUEST', 'expected a client from connect()');
+  const startMs = clock.nowMs();
   const encoded = encodeRequest(request);
   // The SDK's own calls never use PUT, but here the caller has chosen the method.
   const method = encoded.method as Exclude<typeof encoded.method, 'PUT'>;
@@ -95,7 +110,48 @@ export async function send<T>(
   const response = await restClient
     .call(spec, { ...(timeout && { timeout }), ...omitUndefined(options) })
     .catch(explainUnknownPath);
-  return { status: response.status, header: response.header, body: readBody(request, response) as T };
+  const first = { status: response.status, header: response.header, body: readBody(request, response) as T };
+  const { conclude } = request;
+  if (!conclude) return first;
+
+  const leftMs = toTimeoutMs(options.timeout) - (clock.nowMs() - startMs);
+  const body = await limit(clock, leftMs, options.signal, (signal) =>
+    conclude(first.body, createFollower(client, clock, signal)),
+  );
+  return { ...first, status: 200, body };
+}
+
+export function createFollower(client: Pick<Client, 'kv'>, clock: Clock, signal?: AbortSignal): Follower {
+  const poll: Follower['poll'] = (request, waitMs) =>
+    send(client, request, { ...(signal && { signal }), timeout: CALL_TIMEOUT_MS + waitMs, retry: false });
+  return { poll, clock, signal };
+}
+
+function toTimeoutMs(timeout: CallOptions['timeout'] = Number.POSITIVE_INFINITY): number {
+  return typeof timeout === 'number' ? timeout : durationMs(timeout, 'timeout');
+}
+
+/** Runs work with a signal that fires with the caller's, or after `ms`. In the second case it rejects with `DEADLINE`. */
+async function limit<T>(
+  clock: Clock,
+  ms: number,
+  signal: AbortSignal | undefined,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const ended = new AbortController();
+  const stopListening = onAbort(signal, () => ended.abort(signal?.reason));
+  const timer = Number.isFinite(ms) ? clock.schedule(Math.max(0, ms), () => ended.abort()) : undefined;
+  try {
+    return await work(ended.signal);
+  } catch (error) {
+    if (!ended.signal.aborted || signal?.aborted) throw error;
+    throw new MusterError('DEADLINE', 'the timeout has passed, and the servers go on with the change', {
+      ambiguous: true,
+    });
+  } finally {
+    stopListening();
+    if (timer !== undefined) clock.cancel(timer);
+  }
 }
 
 function readBody({ isText }: ApiRequest, response: HttpResponse): unknown {

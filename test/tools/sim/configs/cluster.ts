@@ -83,7 +83,11 @@ export class Server {
 
     const others = this.#cluster.servers.filter(({ name }) => name !== this.name);
     return Promise.all(
-      others.map(async (other) => ({ server: `member ${other.name}`, answer: await ask(other) })),
+      others.map(async (other) => ({
+        server: `member ${other.name}`,
+        isMember: true,
+        answer: await ask(other),
+      })),
     );
   }
 }

@@ -7,12 +7,13 @@ import {
   type ConfigRollout,
   toRolloutExitStatus,
 } from '@muster/contract';
+import { findGoal } from '@muster/sdk/config-change';
 import type { RegistryClient } from '../../client/registry.ts';
 import type { Call } from '../../parser/command.ts';
 import { compareLayers, count, describeScope } from '../../print/config-words.ts';
 import type { View } from '../../print/printer.ts';
 import { Exit } from '../../process/failure.ts';
-import { requireSuccess } from './outcome.ts';
+import { listUnreached, requireSuccess } from './outcome.ts';
 import { followChange } from './progress.ts';
 
 const LAYERS_SHOWN = 20;
@@ -31,8 +32,7 @@ export async function finishChange(
     return tell([...listRemovals(first), 'This was a dry run, so nothing was written.']);
   }
 
-  // Only a rollback that has ended a change under way gets such an answer at once.
-  const goal = first.state === 'rolled-back' ? first.state : undefined;
+  const goal = findGoal(first);
   if (first.state !== 'unchanged' && !goal) tell([...listWrites(first), ...listRemovals(first)]);
   if (first.replaces?.length && !goal)
     tell([`This replaces ${count(first.replaces.length, 'change')} that had not ended yet`]);
@@ -41,7 +41,7 @@ export async function finishChange(
   const status = toRolloutExitStatus(last, goal);
   if (last.ignored?.length)
     tell([`Warning: no reader has kept these new fields: ${last.ignored.join(', ')}`]);
-  if (status === Exit.SUCCESS) tell(describeSuccess(last));
+  if (status === Exit.SUCCESS) tell([...listUnreached(last), ...describeSuccess(last)]);
 
   if (status !== Exit.ROLLED_BACK || call.printer.format === 'json') await call.printer.print(toView(last));
   requireSuccess(last, goal);
@@ -63,12 +63,12 @@ function listRemovals({ layers }: ConfigRollout): string[] {
   return layers.filter(({ deleted, fields }) => !deleted && fields.removed.some(Boolean)).map(describe);
 }
 
-function describeSuccess({ state, readers, evidence }: ConfigRollout): string[] {
+function describeSuccess({ state, readers, evidence, hidden }: ConfigRollout): string[] {
   if (state !== 'promoted') return [];
   return [
     ...(evidence ? [`The change was ${evidence}`] : []),
     readers.total === 0
-      ? 'Promoted. No reader was waiting for it'
+      ? `Promoted. No reader ${hidden ? 'has got another value' : 'was waiting for it'}`
       : `Promoted, and confirmed by ${count(readers.total, 'reader')}`,
   ];
 }

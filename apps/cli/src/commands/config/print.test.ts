@@ -45,6 +45,18 @@ test('the status is 0 only if every reader is known to have the change', () => {
   for (const state of ['refused', 'rolled-back', 'replaced'] as const) assert.equal(end({ state })[0], 6);
 });
 
+test('readers that could not be asked get a sentence', () => {
+  const [, message] = end({ unknown: ['readers that may still be reconnecting'] });
+  assert.match(message ?? '', /\n {2}nothing is known of readers that may still be reconnecting$/);
+});
+
+test('a change that lacks evidence does not read as if a program had refused it', () => {
+  assert.deepEqual(end({ state: 'refused', held: true, reason: 'nothing counts the answers' }), [
+    6,
+    'version 4 of edge in namespace prod was held back, so nothing has changed: nothing counts the answers',
+  ]);
+});
+
 test('a change that the command has rolled back is a success, unless a reader may still have it', () => {
   assert.deepEqual(end({ state: 'rolled-back' }, 'rolled-back'), [0]);
   assert.equal(end({ state: 'rolled-back', readers: { ...READERS, silent: 1 } }, 'rolled-back')[0], 1);

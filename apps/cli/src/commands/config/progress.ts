@@ -2,17 +2,13 @@
 
 import { printable } from '@muster/base';
 import type { ConfigChangedLayer, ConfigRollout, ConfigServiceTrial } from '@muster/contract';
-import { configs } from '@muster/sdk/admin';
-import { isOutage, type RegistryClient } from '../../client/registry.ts';
+import { pollChange } from '@muster/sdk/config-change';
+import { foregroundClock } from '@muster/sdk/node-clock';
+import type { RegistryClient } from '../../client/registry.ts';
 import type { Call } from '../../parser/command.ts';
 import { count, describeCounts, toScopeFlags } from '../../print/config-words.ts';
-import { errorText, Failure } from '../../process/failure.ts';
-import { pause } from '../../process/pause.ts';
+import { errorText } from '../../process/failure.ts';
 
-/** A member that hangs is left this long after --command-timeout. */
-const WAIT_MS = 5000;
-const RETRY_MS = 500;
-const OUTAGE_MAX_MS = 120_000;
 /** Within a step, news is printed at most this often. */
 const REPEAT_MS = 10_000;
 const NAMES_SHOWN = 5;
@@ -28,8 +24,10 @@ export async function followChange(
   let shownText: string | undefined;
   let shownAtMs = 0;
 
+  const onOutage = (error: unknown) => call.io.err(`Warning: ${errorText(error)}. Trying again\n`);
+  const follower = { poll: registry.poll, clock: foregroundClock, signal: call.signal, onOutage };
   try {
-    for await (last of pollChange(call, registry, first)) {
+    for await (last of pollChange(first, follower)) {
       const text = describeProgress(last);
       const step = `${last.state} ${last.step}`;
       const isDue = step !== shownStep || performance.now() - shownAtMs >= REPEAT_MS;
@@ -46,44 +44,6 @@ export async function followChange(
     const command = `musterd ctl config status ${layer.name}${toScopeFlags(layer)} --wait`;
     call.io.err(`The servers go on with the change. To follow it: ${printable(command)}\n`);
     throw error;
-  }
-}
-
-/** Yields `first`, and then the state after each poll, until the change is done. It warns once of each outage. */
-async function* pollChange(
-  { io, signal }: Call,
-  registry: RegistryClient,
-  first: ConfigRollout,
-): AsyncGenerator<ConfigRollout> {
-  const { id, layers } = first;
-  let rollout = first;
-  let ifNoneMatch: string | undefined;
-  let awaySinceMs: number | undefined;
-
-  yield rollout;
-  while (!rollout.done) {
-    try {
-      const request = configs.rollout(layers[0] as ConfigChangedLayer, {
-        id,
-        ifNoneMatch,
-        wait: ifNoneMatch === undefined ? undefined : `${WAIT_MS}ms`,
-      });
-      const { status, body, header } = await registry.poll(request, WAIT_MS);
-      if (status !== 304) rollout = body;
-      ifNoneMatch = header('etag') ?? ifNoneMatch;
-      awaySinceMs = undefined;
-      yield rollout;
-    } catch (error) {
-      if (signal.aborted || !isOutage(error)) throw error;
-      if (awaySinceMs === undefined) io.err(`Warning: ${errorText(error)}. Trying again\n`);
-
-      awaySinceMs ??= performance.now();
-      if (performance.now() - awaySinceMs > OUTAGE_MAX_MS)
-        throw new Failure(
-          `the end of the change is unknown, because the registry stays away: ${errorText(error)}`,
-        );
-      await pause(RETRY_MS, signal);
-    }
   }
 }
 

@@ -23,7 +23,7 @@ import { badArgs } from '../../process/failure.ts';
 import { openRegistry } from '../service/service.ts';
 import type { LIST_FLAGS, STATUS_FLAGS } from './flags.ts';
 import { findBody, listConfigs, parseVersion, readLayer, readScope, sendAbout } from './layer.ts';
-import { requireSuccess } from './outcome.ts';
+import { listUnreached, requireSuccess } from './outcome.ts';
 import { followChange } from './progress.ts';
 
 const READERS_MAX = 1000;
@@ -85,6 +85,7 @@ function summarize(layer: Layer, rollout: ConfigRollout | undefined, list: Confi
   return [
     ...(rollout ? [describeLatest(layer, rollout)] : []),
     ...(rollout?.evidence ? [`It was ${rollout.evidence}`] : []),
+    ...(rollout ? listUnreached(rollout) : []),
     `Readers of ${layer.name} in ${describeScope(layer)}: ${describeCounts(counts)}`,
     ...(more ? [`Warning: this lacks ${more} further readers`] : []),
     ...unknown.map((readers) => `Warning: this lacks ${readers}`),

@@ -20,7 +20,7 @@ const STORED_AUTHOR = 'muster-author';
 /** `now` follows the store while the dialog is open. */
 type WriteProps = { readonly layer: Layer; readonly now: SourceState; readonly onClose: () => void };
 
-/** Returns the note and the author of a change, and the fields that ask for them. */
+/** Returns the options that every dialog sends with its change, and the fields that ask for its note and its author. */
 function useNote() {
   const [author, setAuthor] = useState(localStorage.getItem(STORED_AUTHOR) ?? '');
   const [note, setNote] = useState('');
@@ -40,7 +40,7 @@ function useNote() {
     </div>
   );
   const by = userName.value ? undefined : author.trim() || 'console';
-  return [{ by, note: note.trim() || undefined }, fields] as const;
+  return [{ by, note: note.trim() || undefined, wait: 'offer' }, fields] as const;
 }
 
 /** Returns how a change is to be tried, or the mistake in that, and the fields that ask for it. */
@@ -170,7 +170,10 @@ export function DeleteLayer(props: WriteProps) {
 export function RollBack(props: WriteProps & { readonly version?: number }) {
   const { layer, now, version, onClose } = props;
   const [said, noteFields] = useNote();
-  const plan = useLoaded((signal) => json(configs.rollback(layer, { version, dryRun: true }), signal), []);
+  const plan = useLoaded(
+    (signal) => json(configs.rollback(layer, { version, dryRun: true, wait: 0 }), signal),
+    [],
+  );
   const planned: ConfigRollout['layers'][number] | undefined = plan.data?.layers[0];
   const target = version ?? planned?.restores;
   const loadTarget = async (signal: AbortSignal) =>

@@ -1,5 +1,5 @@
 /** Shows the latest change of a layer on its way to the readers. */
-import { type ConfigRollout, toRolloutExitStatus } from '@muster/contract';
+import { type ConfigRollout, describeHiding, toRolloutExitStatus } from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
 import { useState } from 'preact/hooks';
 import { label, visible } from '../../api/raw-names.ts';
@@ -8,7 +8,7 @@ import { json } from '../../api/session.ts';
 import { ActionDialog } from '../../ui/action.tsx';
 import { count, duration, number } from '../../ui/format.ts';
 import { Card, Facts } from '../../ui/layout.tsx';
-import { Loaded } from '../../ui/states.tsx';
+import { Loaded, Notice } from '../../ui/states.tsx';
 import { ifMissing, isSameLayer, type Layer, mayPublish, nameLayer } from './layer.ts';
 import { ReaderTable, UnknownServers } from './readers.tsx';
 import { Counts, StateBadge } from './states.tsx';
@@ -49,6 +49,7 @@ export function RolloutCard({ layer }: { readonly layer: Layer }) {
       <Card title="Last change" aside={aside}>
         {isOpen(rollout) && <Steps rollout={rollout} />}
         <Details layer={layer} rollout={rollout} />
+        <Hidings rollout={rollout} />
         <UnknownServers servers={rollout.unknown} />
         {rollout.attention.length > 0 && (
           <ReaderTable label="Answers to the change" readers={rollout.attention} />
@@ -65,7 +66,7 @@ export function RolloutCard({ layer }: { readonly layer: Layer }) {
         <ActionDialog
           title={`${ENDINGS[ending.state].verb} the change of ${label(nameLayer(layer))}`}
           verb={ENDINGS[ending.state].verb}
-          request={configs.endRollout(layer, ending.state, ending.id)}
+          request={configs.endRollout(layer, ending.state, ending.id, { wait: 0 })}
           onClose={() => end(undefined)}
         >
           <p>{ENDINGS[ending.state].effect}</p>
@@ -73,6 +74,13 @@ export function RolloutCard({ layer }: { readonly layer: Layer }) {
       )}
     </>
   );
+}
+
+function Hidings({ rollout: { state, now, hidden = [] } }: { readonly rollout: ConfigRollout }) {
+  if (hidden.length === 0 || (state !== 'promoted' && state !== 'trial')) return null;
+
+  const sentences = hidden.map((hiding) => `The change ${visible(describeHiding(hiding))}.`);
+  return <Notice tone={now ? 'bad' : 'warn'}>{sentences.join(' ')}</Notice>;
 }
 
 function Steps({ rollout: { state, step = 0, steps = [], every = 0 } }: { readonly rollout: ConfigRollout }) {
@@ -95,7 +103,7 @@ function Details({ layer, rollout }: { readonly layer: Layer; readonly rollout: 
   const { layers, by, note, reason, evidence, minCalls, services = [] } = rollout;
   const own = layers.find((other) => other.name === layer.name && isSameLayer(other, layer));
   const others = layers.length > 1 ? `, together with ${count(layers.length - 1, 'other layer')}` : '';
-  const isEverywhere = toRolloutExitStatus(rollout) === 0 && rollout.readers.total > 0;
+  const isEverywhere = toRolloutExitStatus(rollout) === 0 && rollout.readers.total > 0 && !rollout.hidden;
 
   const trials = services.map(({ service = 'Other readers', trial, reason: finding }) => (
     <div key={service}>

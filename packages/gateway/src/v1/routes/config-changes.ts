@@ -7,8 +7,10 @@ import {
   type ConfigFormat,
   type ConfigRollout,
   decodeVerbatim,
+  describeRolloutFailure,
   EncodingError,
   findFormatOfMediaType,
+  isHiddenKillSwitch,
   KvError,
 } from '@muster/contract';
 import { badRequest } from '../../http/problem-details.ts';
@@ -77,7 +79,7 @@ export const CONFIG_CHANGE_HANDLERS = {
       {},
       call,
     );
-    return json(await configs.following.revealReasons(rollout, call), 200, headerMap(PRIVATE));
+    return json(await configs.disclose(rollout, call), 200, headerMap(PRIVATE));
   },
 } satisfies Partial<Handlers>;
 
@@ -94,21 +96,17 @@ async function write(
     run({ note, for: by, now, force, steps, every, minCalls, dryRun, wait: { until, ...patience } }),
   );
 
-  const rollout = await context.configs.following.revealReasons(written, request.call);
+  const rollout = await context.configs.disclose(written, request.call);
   if (isFailure(rollout))
-    throw new KvError('CONFIG_REFUSED', { detail: describeFailure(rollout), extra: { rollout } });
+    throw new KvError('CONFIG_REFUSED', { detail: describeRolloutFailure(rollout), extra: { rollout } });
+  // A client that wants no wait follows the change, and draws its own conclusion.
+  if (until !== 'offered' && isHiddenKillSwitch(rollout))
+    throw new KvError('CONFIG_UNCONFIRMED', { detail: describeRolloutFailure(rollout), extra: { rollout } });
   if (rollout.done) return json(rollout, 200, headerMap(PRIVATE));
   return json(rollout, 202, headerMap({ ...PRIVATE, location: locate(rollout) }));
 }
 
 const hasFailed = ({ state }: ConfigRollout) => FAILED_STATES.has(state);
-
-/** Names the state once, because the reason may begin with it. */
-function describeFailure({ state, reason, held }: ConfigRollout): string {
-  const ending = held && state === 'refused' ? 'held back' : state.replace('-', ' ');
-  if (reason?.startsWith(`${ending} by `)) return `the change was ${reason}`;
-  return `the change was ${ending}${reason ? `: ${reason}` : ''}`;
-}
 
 function parsePatience(header: string | undefined): { until: 'offered' | 'decided' | 'done'; ms: number } {
   const { waitSeconds, hasWait, isAsync } = parsePrefer(header);
@@ -134,7 +132,7 @@ async function getConfigRollout(context: V1Context, request: V1Request<'getConfi
   );
   const headers = headerMap({ ...PRIVATE, etag: toEtag(rollout) });
   if (isUnchanged(rollout)) return emptyReply(304, headers);
-  return json(await configs.following.revealReasons(rollout, call), 200, headers);
+  return json(await configs.disclose(rollout, call), 200, headers);
 }
 
 const toEtag = (rollout: ConfigRollout) =>

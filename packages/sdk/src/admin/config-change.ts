@@ -1,0 +1,73 @@
+/** Follows a change of a configuration to its end, for `send`, for the commands and for `musterd up`. */
+import { sleep } from '@muster/base';
+import type { ConfigChangedLayer, ConfigRollout } from '@muster/contract';
+import { abortedError, MusterError } from '../core/errors.ts';
+import { readRollout } from './config-requests.ts';
+import type { Follower } from './request.ts';
+
+export { createFollower } from './request.ts';
+
+/** A member that hangs is left this long after the timeout of a request. */
+const WAIT_MS = 5000;
+const RETRY_MS = 500;
+const OUTAGE_MAX_MS = 120_000;
+
+export type ChangeFollower = Follower & {
+  /** Is told the first error of each outage. */
+  onOutage?(error: unknown): void;
+};
+
+/** Only a call that has itself rolled a change back gets that state as its first answer. That end is then its success. */
+export const findGoal = ({ state }: ConfigRollout): 'rolled-back' | undefined =>
+  state === 'rolled-back' ? state : undefined;
+
+/** Yields `first`, and then the state after each poll, until the change is done. It outlasts an outage of two minutes. */
+export async function* pollChange(
+  first: ConfigRollout,
+  { poll, clock, signal, onOutage }: ChangeFollower,
+): AsyncGenerator<ConfigRollout> {
+  const { id, layers } = first;
+  let rollout = first;
+  let ifNoneMatch: string | undefined;
+  let awaySinceMs: number | undefined;
+
+  yield rollout;
+  while (!rollout.done) {
+    try {
+      const wait = ifNoneMatch === undefined ? undefined : (`${WAIT_MS}ms` as const);
+      const request = readRollout(layers[0] as ConfigChangedLayer, { id, ifNoneMatch, wait });
+      const { status, body, header } = await poll(request, WAIT_MS);
+      if (status !== 304) rollout = body;
+      ifNoneMatch = header('etag') ?? ifNoneMatch;
+      awaySinceMs = undefined;
+      yield rollout;
+    } catch (error) {
+      if (signal?.aborted || !isOutage(error)) throw error;
+      if (awaySinceMs === undefined) onOutage?.(error);
+
+      awaySinceMs ??= clock.nowMs();
+      if (clock.nowMs() - awaySinceMs > OUTAGE_MAX_MS) throw describeLoss(error);
+      await sleep(clock, RETRY_MS, signal);
+      if (signal?.aborted) throw abortedError(signal);
+    }
+  }
+}
+
+/** Resolves with the change when it is done. */
+export async function awaitChange(first: ConfigRollout, follower: ChangeFollower): Promise<ConfigRollout> {
+  let last = first;
+  for await (const rollout of pollChange(first, follower)) last = rollout;
+  return last;
+}
+
+/** Returns whether a request that has failed so may succeed later. */
+export function isOutage(error: unknown): boolean {
+  const { code, problem } = error as Partial<MusterError>;
+  const status = Number(problem?.status || 503);
+  return code !== 'CLOSED' && code !== 'NOT_CAPABLE' && (status >= 500 || status === 429);
+}
+
+function describeLoss(cause: unknown): MusterError {
+  const message = `the end of the change is unknown, because the registry stays away: ${(cause as Error).message}`;
+  return new MusterError('UNAVAILABLE', message, { cause, ambiguous: true });
+}
