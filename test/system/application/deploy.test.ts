@@ -89,6 +89,27 @@ describe('a deploy', { concurrency: 2 }, () => {
     assert.equal(forgotten.status, 6);
   });
 
+  test('refuses a version whose rollout runs, if the old instance would have to stop first', async (t) => {
+    const cluster = await startMuster(1);
+    t.after(() => cluster.close());
+    await using muster = connect({ endpoints: cluster.endpoints });
+    using project = await Project.create({ MUSTER_ENDPOINTS: `${cluster.endpoints}` });
+    const [port] = await freePorts(1);
+    project.write({ web: { version: '1', port } });
+    await project.up();
+    const pids = await project.listPids('web');
+
+    await send(muster, startRollout({ service: 'web' }, { version: '2', steps: [5], every: '1h' }));
+    project.write({ web: { version: '2', port } });
+    const { status, output } = await project.command('restart', 'web');
+    assert.match(output, /web was not replaced, because its old instances must stop first/);
+    assert.deepEqual([status, await project.listPids('web')], [1, pids]);
+
+    await send(muster, patchRollout({ service: 'web' }, { state: 'promoted' }));
+    assert.equal((await project.command('restart', 'web')).status, 0);
+    assert.equal((await project.get('web')).version, '2');
+  });
+
   test('repairs a version that crashes at every start, and no rollback stops the only instance that works', async (t) => {
     const cluster = await startMuster(1);
     t.after(() => cluster.close());

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { RolloutProgress } from '../core/host.ts';
 import type { ServiceSpec } from '../core/service-spec.ts';
 import type { Replica } from './replica.ts';
-import { findCanaryMistake, planRestart } from './restart-plan.ts';
+import { decideJoining, findCanaryMistake, planRestart } from './restart-plan.ts';
 
 const WEB = { kind: 'server', scheme: 'http', replicas: 1 };
 const DATABASE = { ...WEB, scheme: 'tcp' };
@@ -40,4 +41,29 @@ test('a successor has the number of its predecessor, in whatever order they are 
 test('a worker is refused as a canary before it is asked for a version', () => {
   const worker = { key: 'mailer', kind: 'worker', replicas: 1, fields: {} } as ServiceSpec;
   assert.match(findCanaryMistake(worker, []) ?? '', /mailer takes none: restart it without --canary/);
+});
+
+test('a service that stops first is not replaced by a version whose rollout runs', () => {
+  const decide = (fields: object, state: RolloutProgress['state']) => {
+    const makeSpec = (version: string) => ({
+      ...WEB,
+      key: 'shop',
+      name: 'shop',
+      ...fields,
+      fields: { version },
+    });
+    const old = [{ spec: makeSpec('1'), instance: { isRunning: true, url: 'http://old' } } as Replica];
+    return decideJoining(
+      makeSpec('2') as ServiceSpec,
+      old,
+      { version: '2', state, share: 5, reason: '', changedAt: '' },
+      {},
+    );
+  };
+
+  assert.equal(decide({}, 'running'), true);
+  for (const fields of [{ port: 80 }, { id: 'shop' }, { updateOrder: 'stop-first' }, { scheme: 'tcp' }]) {
+    assert.throws(() => decide(fields, 'running'), /shop was not replaced.*5 %.*rollout promote shop/);
+    assert.equal(decide(fields, 'promoted'), false);
+  }
 });

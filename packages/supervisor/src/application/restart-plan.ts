@@ -7,7 +7,7 @@ import { SupervisorError } from './supervisor-error.ts';
 export type RestartOptions = {
   /** A new instance has this long to become ready, or a job to end. `DEADLINES.restart` has the default. */
   readonly timeoutMs?: number | undefined;
-  /** The user has asked for a canary, so the restart fails unless the new version has a rollout. A plain restart joins a running rollout too, unless it must stop first. */
+  /** The user has asked for a canary, so the restart fails unless the new version has a rollout. A plain restart joins a running rollout too. */
   readonly isCanary?: boolean;
 };
 
@@ -101,7 +101,16 @@ export function decideJoining(
     throw new SupervisorError(
       `${refusal} its registry has no rollout of ${spec.fields.version}: does your MUSTER_ENDPOINTS name another?`,
     );
-  return rollout?.state === 'running' && !mustStopFirst(spec, old);
+  if (rollout?.state !== 'running') return false;
+
+  if (mustStopFirst(spec, old))
+    throw new SupervisorError(`${refusal} ${describeLostShare(spec.name, rollout)}`);
+  return true;
+}
+
+function describeLostShare(service: string, { version, share }: RolloutProgress): string {
+  const cause = `its old instances must stop first, and ${version} would then get all their calls instead of the ${share} % of its rollout`;
+  return `${cause}. Let two copies run side by side, or give ${version} all calls with \`musterd ctl rollout promote ${service}\``;
 }
 
 export function describeRollback(service: string, { version, reason }: RolloutProgress): string {

@@ -20,6 +20,9 @@ type Replacement = {
   isCancelled: boolean;
 };
 
+/** A version that cannot run beside the old one cannot keep to the share of its rollout. */
+const mustExceedShare = ({ isExclusive, rollout }: Version): boolean => isExclusive && rollout === 'running';
+
 export class Oracle {
   readonly programs: SimulatedProgram[] = [];
   readonly #world: World;
@@ -232,6 +235,12 @@ export class Oracle {
       `${key} now has a version that was rolled back`,
     );
 
+    this.#world.check(
+      !hasReplacedServer || !mustExceedShare(version),
+      'success',
+      `${key} now gives all calls to a version that is to have a share`,
+    );
+
     const own = this.#list(key).filter((program) => program.version === version);
     const works = (program: SimulatedProgram) =>
       kind === 'job' ? program.hasCompleted : program.isServing || this.#hasFailedUnnoticed(program);
@@ -256,6 +265,7 @@ export class Oracle {
       !options.isCanary &&
       !version.isRefused &&
       version.rollout !== 'rolled-back' &&
+      !mustExceedShare(version) &&
       version.dependsOn.length === 0;
     const wasAway = this.#registry.wasAwaySince(sinceMs);
     this.#world.check(

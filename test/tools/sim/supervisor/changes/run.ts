@@ -126,7 +126,9 @@ class Run {
     const { supervisor, spec } = machine;
     if (!supervisor) return;
 
-    const canary = { rollout: 'running', fields: { version: `${world.nowMs}` } } as const;
+    // A service that stops first gets its new version without a rollout, which it could not join.
+    const rollout = spec.isExclusive ? undefined : 'running';
+    const canary = { rollout, fields: { version: `${world.nowMs}` } } as const;
     const next = { ...spec, ...(isCanary && canary) };
     const [wasCalm, sinceMs, writes] = [oracle.isCalm, world.nowMs, store.writes.length];
     const outcome = supervisor
