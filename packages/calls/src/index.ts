@@ -1,4 +1,4 @@
-export type { Attempt } from './attempt/attempt.ts';
+export { type Attempt, BODY_MAX_MS, LONG_MS } from './attempt/attempt.ts';
 export { Call, type CallSpan } from './attempt/call.ts';
 export type { Connections } from './attempt/connections.ts';
 export { DECODING, type Decoded, isCorrupt } from './attempt/decompression-errors.ts';
@@ -6,6 +6,7 @@ export { DedicatedConnection } from './attempt/dedicated-connection.ts';
 export { type CallOptions, DispatcherCall, isIdempotent } from './attempt/dispatcher-call.ts';
 export { closeAfterGrace, type DrainListener, STREAMS_MS } from './attempt/drains.ts';
 export { isConnectionLost } from './attempt/failure.ts';
+export { type BodyKind, GRPC_STATUSES, isStreamType } from './attempt/response-progress.ts';
 export { TRIAL_PACE, TrafficMeter } from './attempt/traffic-meter.ts';
 export { isUndiciTraced } from './attempt/undici-tracers.ts';
 export { closeWebSockets, GOING_AWAY } from './attempt/websockets.ts';
@@ -20,6 +21,7 @@ export {
   replaceLane,
   type TraceContext,
 } from './route/lane-headers.ts';
+export { Operations } from './route/operation.ts';
 export type { Route } from './route/route.ts';
 export type { Session } from './route/session.ts';
 export { formatList, ServicePool, type ServicePoolOptions } from './service-pool.ts';

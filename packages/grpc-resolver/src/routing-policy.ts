@@ -114,8 +114,8 @@ class RoutingPolicy implements experimental.LoadBalancer, experimental.Picker {
 
   #send({ policy, endpoint }: Leaf, call: experimental.PickArgs): experimental.PickResult {
     const view: ServiceView = this.#options[VIEW_OPTION];
-    // A remote instance may be behind an edge proxy, which takes the service from this header.
-    if (endpoint.cluster) call.metadata.set('muster-service', `${view.namespace}/${endpoint.service}@`);
+    // An edge proxy takes the service from this header, and an instance learns from it that its caller reports the call.
+    call.metadata.set('muster-service', `${view.namespace}/${endpoint.service}@`);
     const session = view.lowLevel.readSession(toRequest(call.metadata).headers);
     for (const [name, value] of Object.entries(session?.headers ?? {})) call.metadata.set(name, value);
     (call.metadata.getOptions() as CallOptions).rewrite = (response) =>

@@ -25,7 +25,7 @@ const CUT = { code: 'ECONNRESET', message: 'the response was cut short' };
 /** An attempt that lasts this long is reported before its end. */
 export const LONG_MS = 2_000;
 /** A body that has lasted this long may be a stream without a label, so it is reported with the time until then. */
-const BODY_MAX_MS = 10_000;
+export const BODY_MAX_MS = 10_000;
 /** A client's deadline began before its request arrived here, so this part of it counts as all. */
 const DEADLINE_PART = 0.8;
 

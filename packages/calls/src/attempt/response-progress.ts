@@ -13,6 +13,8 @@ export type Ending = 'cancelled' | 'timeout' | 'cut';
 const STREAM_TYPES =
   /event-stream|ndjson|jsonl|json-seq|stream\+json|stream=|x-mixed-replace|application\/grpc/i;
 
+export const isStreamType = (contentType: string): boolean => STREAM_TYPES.test(contentType);
+
 /** A message of gRPC begins with a flag, and its length in four bytes. */
 const GRPC_PREFIX_BYTES = 5;
 

@@ -105,15 +105,20 @@ export class TrafficMeter {
 
   /** Counts the further calls apart from those so far, because some instances have changed their configuration. */
   setTrial({ since, instances }: Pick<TrialFrame, 'since' | 'instances'>): void {
-    const next = instances.length > 0 ? since : undefined;
-    if (next === this.#trialSince) return;
+    if (!this.splitAt(instances.length > 0 ? since : undefined)) return;
+    this.onTrial(instances);
+    this.#relabel();
+  }
+
+  /** Closes the rows so far, unless `next` is the `since` under which they are counted. Returns whether it has. */
+  splitAt(next: number | undefined): boolean {
+    if (next === this.#trialSince) return false;
 
     const counted = this.#takeCounted().map((row) => ({ ...row, trial: this.#trialSince ?? 0 }));
     this.#earlier = [...this.#earlier, ...counted].slice(-EARLIER_ROWS_MAX);
     if (counted.length > 0) this.#markDue();
     this.#trialSince = next;
-    this.onTrial(instances);
-    this.#relabel();
+    return true;
   }
 
   /** The empty rows of avoided instances stay in the meter, and say whether their instance is on trial. */
@@ -188,6 +193,18 @@ export class TrafficMeter {
       visitor !== undefined &&
       this.#findOperationRow(operation, version, onTrial, visitor % COHORTS);
     (cohortRow || this.#findOperationRow(operation, version, onTrial))?.add(status, bin, body);
+  }
+
+  /** Counts an answer that this process has given. It is only in the row of its operation. */
+  recordAnswer(
+    operation: string,
+    onTrial: boolean,
+    status: CallStatus,
+    latencyMs?: number,
+    body?: BodyKind,
+  ): void {
+    this.#markDue();
+    this.#findOperationRow(operation, undefined, onTrial)?.add(status, latencyMs && findBin(latencyMs), body);
   }
 
   /** Finds the row of an operation, or adds it if there is room. `version` is given for a call whose version chance has chosen. */

@@ -135,6 +135,7 @@ async function probe(
     port: check.port ?? (parseUrlPort(url.href) as number),
     timeoutMs: durationMs(check.timeout ?? `${CHECK_TIMEOUT_MS}ms`, 'timeout'),
     headers: {
+      'user-agent': 'muster-health-check',
       ...unsampledHeaders(),
       ...(auth && { authorization: `Basic ${Buffer.from(auth).toString('base64')}` }),
       ...check.headers,

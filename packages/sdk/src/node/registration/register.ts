@@ -27,6 +27,7 @@ import { warnOfIdleLane } from './lane-warning.ts';
 import { answerLoadProbes } from './load-probes.ts';
 import { serveName } from './misdirected.ts';
 import type { DrainReport } from './observers.ts';
+import { reportOwnAnswers } from './own-answers.ts';
 import { resolveOptions, toRestCheck } from './register-options.ts';
 import { ServerUrl } from './server-url.ts';
 import { validate } from './validation.ts';
@@ -112,6 +113,7 @@ export async function registerInstance(
       if (shutdown !== false) graceful.addHooks();
     });
     if (context.reportTraffic) allowAnswerReports(registration, namespace);
+    reportOwnAnswers(registration, what, namespace);
     warnOfLoss(registration, logger);
     if (what.lane) warnOfIdleLane(registration, what.lane, restClient, logger);
     const update = registration.update.bind(registration);

@@ -2,10 +2,10 @@
  * Next.js does not hand out its server. At SIGTERM it closes that server and then exits, so an instance is drained only
  * if the server is registered as its `server`, whose `close` waits for the drain.
  */
-import { Server } from 'node:net';
 import { parseUrlPort } from '@muster/contract';
 import type { Logger } from '../../../core/events.ts';
-import { getNextOrigin, listHandles } from '../../process/private-names.ts';
+import { getNextOrigin } from '../../process/private-names.ts';
+import { listServersAt } from '../../registration/find-server.ts';
 import type { RegisterOptions } from '../../registration/register.ts';
 
 /** Adds the server of Next.js to a registration of its port. Warns if Next.js would exit before the drain. */
@@ -14,7 +14,7 @@ export function addNextServer(what: RegisterOptions, logger: Logger): RegisterOp
   if (!process.title.startsWith('next-server')) return what;
   const { PORT, NEXT_MANUAL_SIG_HANDLE } = process.env;
   const isOwnPort = (what.port ?? parseUrlPort(what.url ?? '')) === Number(PORT);
-  const server = !what.server && isOwnPort ? findServer(parseUrlPort(getNextOrigin())) : undefined;
+  const server = !what.server && isOwnPort ? listServersAt(parseUrlPort(getNextOrigin()))[0] : undefined;
   if (server) return { ...what, server };
   if (what.shutdown !== false && !NEXT_MANUAL_SIG_HANDLE) {
     const orPort = isOwnPort ? '' : ', or register the port of Next.js: { port: Number(process.env.PORT) }';
@@ -24,11 +24,4 @@ export function addNextServer(what: RegisterOptions, logger: Logger): RegisterOp
     );
   }
   return what;
-}
-
-/** If Node stops listing its handles, the warning above takes over. */
-function findServer(port: number | undefined): Server | undefined {
-  return listHandles()
-    .filter((handle) => handle instanceof Server)
-    .find((server) => port !== undefined && (server.address() as { port?: number } | null)?.port === port);
 }
