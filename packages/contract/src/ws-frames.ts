@@ -179,6 +179,8 @@ export type AnswerFrame = {
   readonly reason?: string;
   /** The paths of the fields that the reader's schema has dropped. */
   readonly ignored?: readonly string[];
+  /** The reader's HTTP instance is busy, and does not count its answers. It is sent only if the `config` frame had `needsEvidence`. */
+  readonly uncounted?: boolean;
 };
 export type ClientFrame =
   | { readonly t: 'hello'; readonly v: number; readonly client?: string }
@@ -261,6 +263,8 @@ export type ConfigFrame = {
   readonly secret?: true;
   /** The value is on trial, and must not be saved. */
   readonly trial?: true;
+  /** The value is offered for a trial, or is on trial, and its change wants the answers to say `uncounted`. */
+  readonly needsEvidence?: true;
   /** Why the client is to keep its value, or why the newest version is not usable. */
   readonly reason?: string;
   /** The value is that of the last offer, or the one in use. */

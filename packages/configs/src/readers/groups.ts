@@ -18,15 +18,14 @@ export function groupReaders(
 ): Report['groups'] {
   const groups = new Map<string, [Standing, Identity[]]>();
   for (const subscription of topic.subscriptions) {
-    const { reader, state, ignored, lastReason } = subscription;
+    const { reader, state, ignored, lastReason, isUncounted } = subscription;
     const presence = reader && locate(subscription);
     if (reader === undefined || presence === undefined) continue;
 
     const assessment = assessReader(topic.view as View, state, reader.id, changeId);
     const { current, proposed, trial, reason } = assessment;
-    const key = [presence, current, proposed, trial, state.used?.text, ignored, reason, lastReason].join(
-      '\n',
-    );
+    const answers = [current, proposed, ignored, reason, lastReason, isUncounted];
+    const key = [presence, trial, state.used?.text, ...answers].join('\n');
 
     const group = groups.get(key) ?? [describeStanding(subscription, assessment, presence), []];
     groups.set(key, group);
@@ -36,7 +35,7 @@ export function groupReaders(
 }
 
 function describeStanding(
-  { topic, state, ignored, lastReason }: Subscription,
+  { topic, state, ignored, lastReason, isUncounted }: Subscription,
   assessment: ReturnType<typeof assessReader>,
   presence: Presence,
 ): Standing {
@@ -45,6 +44,8 @@ function describeStanding(
   const versions = [promoted, ...proposals].flatMap(({ value }) => value.versions);
   const secrets = versions.filter(({ secret }) => secret).map(toLayerId);
   const isSecret = secrets.length > 0;
+  // Until it has accepted this change, its word is about an earlier one.
+  const hasAccepted = ['accepted', 'taking', 'taken'].includes(assessment.proposed ?? '');
 
   return {
     names,
@@ -54,6 +55,7 @@ function describeStanding(
     ...(presence === 'resting' ? { presence: 'connected', isResting: true } : { presence }),
     ...assessment,
     ...(ignored && { ignored }),
+    ...(isUncounted && hasAccepted && { isUncounted }),
     ...(isSecret && assessment.reason !== undefined && { reason: HIDDEN_REASON }),
     ...(isSecret && lastReason !== undefined && { hidden: { reason: lastReason, secrets } }),
     ...(assessment.current === 'ahead' && { aheadIn: listNewerLayers(topic, state.used?.stamps ?? []) }),

@@ -35,6 +35,8 @@ export type Instruction = {
   readonly layers: Tag['layers'];
   readonly revision: number;
   readonly isTrial: boolean;
+  /** The value's change wants to know whether the reader's instance is busy, and counts no answers. */
+  readonly needsEvidence: boolean;
   /** The client has the value already, from its last offer or its last take. */
   readonly reuse: 'offer' | 'current' | undefined;
   /** Why the client is to keep its value, or why the newest version is not used. */
@@ -76,6 +78,8 @@ export class Subscription {
   state: ReaderState;
   /** The paths that the reader's schema dropped from the last value that it accepted or took. */
   ignored: readonly string[] | undefined;
+  /** What the reader has said in its last answer about an offer or a value on trial. */
+  isUncounted = false;
   /** Why the reader has last refused a value or failed with it, also if that change is over. */
   lastReason: string | undefined;
   readonly #onClose: (subscription: Subscription, departure: Departure) => void;
@@ -118,7 +122,7 @@ export class Subscription {
   }
 
   /** Records an answer. One that concerns neither the last offer nor the last take changes nothing that is shown. */
-  answer({ tag: text, state: answer, reason, ignored }: ReaderAnswer): void {
+  answer({ tag: text, state: answer, reason, ignored, uncounted = false }: ReaderAnswer): void {
     if (this.reader === undefined) return;
 
     const response = toResponse(answer, reason);
@@ -130,6 +134,7 @@ export class Subscription {
 
     if (isRejection(answer)) this.lastReason = response.reason;
     if (answer === 'accepted' || answer === 'taken') this.ignored = ignored && boundPaths(ignored);
+    if (isOfOffer || this.state.take?.tag.isTrial) this.isUncounted = uncounted;
     this.listener?.onChange();
   }
 
@@ -174,6 +179,7 @@ export class Subscription {
       revision,
       layers: value.layers,
       isTrial: false,
+      needsEvidence: needsEvidence(target),
       reuse: undefined,
       reason: undefined,
     };
@@ -241,6 +247,12 @@ export class Subscription {
     if (isLatest) this.state = { ...this.state, take: { tag: take.tag, ...response } };
     return isLatest;
   }
+}
+
+function needsEvidence(target: TaggedValue | Proposal): boolean {
+  if (!('change' in target)) return false;
+  const { steps, minCalls } = target.change.progress.plan;
+  return steps.length > 0 && minCalls !== 0;
 }
 
 function toResponse(answer: ReaderAnswer['state'], reason: string | undefined): Response {

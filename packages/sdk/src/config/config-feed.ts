@@ -29,6 +29,8 @@ export type ConfigStep = ConfigValue & {
   readonly step: 'take' | 'offer' | 'keep';
   /** Why the reader is to keep its value, or why the newest version is not usable. */
   readonly reason?: string | undefined;
+  /** Whether the answers are to say `uncounted`. */
+  readonly needsEvidence?: boolean | undefined;
 };
 
 type FeedHandlers = {
@@ -53,6 +55,8 @@ export class ConfigFeed implements Subscriber {
   #texts: { current?: string | undefined; offer?: string | undefined } = {};
   #epoch = '';
   #hasBegun = false;
+  /** Whether the last step on this socket has asked for `uncounted`, which older servers refuse. */
+  #needsEvidence = false;
 
   constructor(connection: Connection, selection: ConfigSelection, handlers: FeedHandlers) {
     this.#connection = connection;
@@ -62,8 +66,9 @@ export class ConfigFeed implements Subscriber {
   }
 
   /** Answers the step that had this tag. Without a socket the answer is dropped, and the next socket brings the step again. */
-  answer(answer: Omit<AnswerFrame, 't' | 'id'>): void {
-    this.#attachment.send({ t: 'answer', id: this.#id, ...answer });
+  answer({ uncounted, ...answer }: Omit<AnswerFrame, 't' | 'id'>): void {
+    const evidence = uncounted && this.#needsEvidence && { uncounted };
+    this.#attachment.send({ t: 'answer', id: this.#id, ...answer, ...evidence });
   }
 
   /** Subscribes again without leaving, to tell the server other instances or another value in use. */
@@ -87,6 +92,7 @@ export class ConfigFeed implements Subscriber {
     const { text, tag } = this.#handlers.getValue() ?? {};
     this.#id = id;
     this.#epoch = epoch;
+    this.#needsEvidence = false;
     this.#texts = { current: text };
     return { t: 'sub', id, sel: { config: { ...this.#selection, ...(tag && { tag }) } } };
   }
@@ -106,7 +112,9 @@ export class ConfigFeed implements Subscriber {
     if (step !== 'keep') this.#texts[step === 'take' ? 'current' : 'offer'] = text;
     this.#hasBegun = true;
     const epoch = this.#epoch;
-    this.#handlers.onStep({ step, text, tag, epoch, revision, version, layers, secret, trial, reason });
+    this.#needsEvidence = frame.needsEvidence === true;
+    const value = { text, tag, epoch, revision, version, layers, secret, trial };
+    this.#handlers.onStep({ step, ...value, reason, ...(frame.needsEvidence && { needsEvidence: true }) });
     return 'ok';
   }
 

@@ -21,7 +21,8 @@ export function encodeOnce(
 /** JSON has line breaks only between its tokens. */
 export const toOneLine = (json: string) => json.replaceAll(/[\r\n]+/g, '');
 
-function formatMembers({ step, tag, revision, layers, value, isTrial, reason, reuse }: Instruction): string {
+function formatMembers(instruction: Instruction): string {
+  const { step, tag, revision, layers, value, isTrial, needsEvidence, reason, reuse } = instruction;
   const version = layers.at(-1)?.version;
   const members: Omit<ConfigFrame, 't' | 'value'> = {
     step,
@@ -31,6 +32,7 @@ function formatMembers({ step, tag, revision, layers, value, isTrial, reason, re
     layers,
     ...(value.isSecret && { secret: true }),
     ...(isTrial && { trial: true }),
+    ...(needsEvidence && { needsEvidence }),
     ...(reason !== undefined && { reason }),
     ...(reuse && { reuse }),
   };
