@@ -4,6 +4,8 @@ services:
     command: nginx -p . -c "$MUSTER_CONFIG_DIR/nginx.conf"
     port: 8080
     upstream: api=8081
+    # nginx has no counter of its answers, so its health judges a new file.
+    trial: health
     configs:
       - source: edge
         target: nginx.conf

@@ -21,7 +21,7 @@ export {
   replaceLane,
   type TraceContext,
 } from './route/lane-headers.ts';
-export { Operations } from './route/operation.ts';
+export { isCheck, Operations } from './route/operation.ts';
 export type { Route } from './route/route.ts';
 export type { Session } from './route/session.ts';
 export { formatList, ServicePool, type ServicePoolOptions } from './service-pool.ts';

@@ -138,6 +138,7 @@ export {
   passedBound,
 } from './json/json-bounds.ts';
 export { fromBase64, idFromHex, idToHex, leaseIdFromHex, toBase64, toBase64Url } from './json/json-codec.ts';
+export { findLatencyBin } from './latency-bins.ts';
 export {
   CTL_LOCK_HOLDER,
   isQueueEntry,

@@ -94,24 +94,60 @@ export function hangUp(socket: Socket, timeoutMs: number): void {
  */
 export function probeHttp(target: ProbeTarget, path: string, isHttp2 = false): Promise<Verdict> {
   return probe(`GET ${path}`, target, async (signal) => {
-    let at = path;
-    for (let redirects = 0; ; redirects++) {
-      const head = await requestHead(target, at, isHttp2, signal);
-      const { status, location } = head;
-      isHttp2 = head.isHttp2;
-      const isRedirect = REDIRECT_STATUSES.includes(status) && location !== undefined;
-      const next = isRedirect ? resolveRedirect(target, at, location) : undefined;
-      if (next !== undefined && redirects < REDIRECTS_MAX) {
-        at = next;
-        continue;
-      }
-      const health = status >= 200 && status < 300 ? 'passing' : status === 429 ? 'warning' : 'critical';
-      // A location may repeat a secret, so the reason does not quote it.
-      const after = redirects > 0 ? ` after ${redirects} redirect${redirects > 1 ? 's' : ''}` : '';
-      const away = isRedirect && next === undefined ? ', to another scheme, host or port' : '';
-      return { health, reason: `status ${status}${after}${away}`, ...(isHttp2 && { isHttp2 }) };
-    }
+    const { status, redirects, isAway, ...head } = await followRedirects(target, path, isHttp2, signal);
+    head.body.resume();
+
+    const health = status >= 200 && status < 300 ? 'passing' : status === 429 ? 'warning' : 'critical';
+    // A location may repeat a secret, so the reason does not quote it.
+    const after = redirects > 0 ? ` after ${redirects} redirect${redirects > 1 ? 's' : ''}` : '';
+    const away = isAway ? ', to another scheme, host or port' : '';
+    return { health, reason: `status ${status}${after}${away}`, ...(head.isHttp2 && { isHttp2: true }) };
   });
+}
+
+type Page = {
+  readonly status: number;
+  /** The path that has answered, after any redirects. */
+  readonly path: string;
+  readonly text: string;
+};
+
+/** Reads a page, and follows redirects as `probeHttp` does. Resolves with `undefined` if it is too long or too late, or no answer comes. */
+export async function fetchPage(
+  target: ProbeTarget,
+  path: string,
+  isHttp2: boolean,
+  bytesMax: number,
+): Promise<Page | undefined> {
+  let page: Page | undefined;
+  await probe(`GET ${path}`, target, async (signal) => {
+    const { status, at, body } = await followRedirects(target, path, isHttp2, signal);
+    page = { status, path: at, text: new TextDecoder().decode(await readAtMost(body, bytesMax)) };
+    return { health: 'passing', reason: `status ${status}` };
+  });
+  return page;
+}
+
+/** Resolves with the last response, whose body the caller may read. `isAway` says that it redirects to another server. */
+async function followRedirects(
+  target: ProbeTarget,
+  path: string,
+  isHttp2: boolean,
+  signal: AbortSignal,
+): Promise<Head & { readonly at: string; readonly redirects: number; readonly isAway: boolean }> {
+  let at = path;
+  for (let redirects = 0; ; redirects++) {
+    const head = await requestHead(target, at, isHttp2, signal);
+    const { status, location } = head;
+    const isRedirect = REDIRECT_STATUSES.includes(status) && location !== undefined;
+    const next = isRedirect ? resolveRedirect(target, at, location) : undefined;
+    if (next === undefined || redirects === REDIRECTS_MAX)
+      return { ...head, at, redirects, isAway: isRedirect && next === undefined };
+
+    head.body.resume();
+    isHttp2 = head.isHttp2;
+    at = next;
+  }
 }
 
 /** Returns the path of a location on the target. A server names itself by its address or the request's `Host`. */
@@ -160,7 +196,8 @@ export function probeGrpc(target: ProbeTarget, service = ''): Promise<Verdict> {
 export function probeHttpAnswer(target: ProbeTarget, path: string, isHttp2 = false): Promise<Verdict> {
   return probe(`GET ${path}`, target, async (signal) => {
     try {
-      const { status } = await requestHead(target, path, isHttp2, signal);
+      const { status, body } = await requestHead(target, path, isHttp2, signal);
+      body.resume();
       return {
         health: status === 503 ? 'critical' : 'passing',
         reason: `status ${status}`,
@@ -247,7 +284,12 @@ function lowercaseHeaders({ headers = {} }: ProbeTarget): Record<string, string>
   return Object.fromEntries(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]));
 }
 
-type Head = { readonly status: number; readonly location: string | undefined; readonly isHttp2: boolean };
+type Head = {
+  readonly status: number;
+  readonly location: string | undefined;
+  readonly isHttp2: boolean;
+  readonly body: Readable;
+};
 
 async function requestHead(
   target: ProbeTarget,
@@ -256,13 +298,13 @@ async function requestHead(
   signal: AbortSignal,
 ): Promise<Head> {
   const overHttp2 = async () => {
-    const { headers } = await requestHttp2(target, { ':path': path }, undefined, signal);
-    return { status: Number(headers[':status']), location: headers.location, isHttp2: true };
+    const { headers, stream } = await requestHttp2(target, { ':path': path }, undefined, signal);
+    return { status: Number(headers[':status']), location: headers.location, isHttp2: true, body: stream };
   };
   if (isHttp2) return overHttp2();
   try {
-    const { statusCode = 500, headers } = await requestHttp1(target, path, signal);
-    return { status: statusCode, location: headers.location, isHttp2 };
+    const body = await requestHttp1(target, path, signal);
+    return { status: body.statusCode ?? 500, location: body.headers.location, isHttp2, body };
   } catch (error) {
     const { code = '', message } = error as NodeJS.ErrnoException;
     if (!NOT_HTTP1.test(code) && !NOT_HTTP1.test(message)) throw error;
@@ -281,7 +323,7 @@ function requestHttp1(target: ProbeTarget, path: string, signal: AbortSignal): P
   const headers = lowercaseHeaders(target);
   const options = { ...secure, host, port, path, headers, lookup, signal, agent: false };
   return new Promise((resolve, reject) => {
-    (tls ? https : http).get(options, (response) => resolve(response.resume())).on('error', reject);
+    (tls ? https : http).get(options, resolve).on('error', reject);
   });
 }
 

@@ -2,6 +2,7 @@ export { confirm } from './confirm.ts';
 export { formatConfirmation, formatQuestion, QUESTION_HEADER } from './confirmation-exchange.ts';
 export { sharedLookup } from './dns-lookup.ts';
 export {
+  fetchPage,
   hangUp,
   type ProbeTarget,
   probeGrpc,

@@ -47,7 +47,14 @@ const HOST_DIRECTIVES = {
 
 const RUN_EDGE = [
   ...['edge', '--port', '8080', '--upstream', 'api=8081', '--config', 'edge=nginx.conf'],
-  ...['--config-check', 'nginx -p . -t -c "$MUSTER_CONFIG_FILE"', '--config-reload', 'SIGHUP'],
+  ...[
+    '--config-check',
+    'nginx -p . -t -c "$MUSTER_CONFIG_FILE"',
+    '--config-reload',
+    'SIGHUP',
+    '--trial',
+    'health',
+  ],
   ...['--', 'nginx', '-p', '.', '-c', '$MUSTER_CONFIG_DIR/nginx.conf'],
 ];
 /** The secret comes as variables and as a file, and a careless check prints it. */

@@ -131,7 +131,7 @@ function convertValue(name: string, field: Field, value: unknown, scope: Scope):
 /** A switch, and a word of which there are only a few, may be written in any case. */
 function spellWord(name: string, field: Field, text: string): string {
   if (name === 'register' || field.type === 'boolean') return spellBoolean(text.toLowerCase());
-  return ['restart', 'update_order', 'scheme'].includes(name) ? text.toLowerCase() : text;
+  return ['restart', 'update_order', 'scheme', 'trial'].includes(name) ? text.toLowerCase() : text;
 }
 
 /** A name without a value gets `null`. The mistakes are told here, because `checkValue` would show the values. */

@@ -136,12 +136,13 @@ export class SdkConfigSubscription implements ConfigSubscription {
       if (answer?.state === 'checking' || answer?.state === 'taking') this.#send(value, answer);
   }
 
-  #send({ tag }: Value, { state, reason }: ConfigAnswer): void {
+  #send({ tag }: Value, { state, reason, isUncounted }: ConfigAnswer): void {
     if (!this.#following.reader || tag === undefined) return;
     this.#feed?.answer({
       tag,
       state,
       ...(reason && { reason: reason.slice(0, REASON_CHARS_MAX).toWellFormed() }),
+      ...(isUncounted && { uncounted: true }),
     });
   }
 }

@@ -27,6 +27,7 @@ import { ConfigDelivery, checkValues } from './config-delivery.ts';
 import { listMissingNames, SdkConfigSubscription } from './config-subscription.ts';
 import { type LaunchContext, planLaunch } from './launch.ts';
 import { createListing } from './listing.ts';
+import { ProgramObserver } from './observer.ts';
 import { ProgramProbe } from './probe.ts';
 import { ProcessGroup, type Streams } from './program.ts';
 import { readProgress, rollBack } from './rollouts.ts';
@@ -58,7 +59,9 @@ export function createHost({ say, openAccess, openStreams }: HostOptions): Host 
       folder.pid = program.pid;
 
       const subject = { spec, launch, plan, program, hasSecret: () => folder.hasSecret };
-      return { program, folder, probe: new ProgramProbe(subject, access.agent, say) };
+      const probe = new ProgramProbe(subject, access.agent, say);
+      const observer = new ProgramObserver(spec, launch.port, (timeoutMs) => probe.findTarget(timeoutMs));
+      return { program, folder, probe, observer };
     },
   };
   const configs = createConfigs(registry, say);

@@ -5,9 +5,18 @@ import { CUT_REASON } from '@muster/calls/finish';
 import { type InstancePut, parseSeconds } from '@muster/contract';
 import type { Lease, Registration } from '@muster/sdk';
 import { deregisterInstance, getInstance, putInstance, send } from '@muster/sdk/admin';
+import { reportAnswers } from '@muster/sdk/answer-reports';
 import type { InternalRegistration } from '@muster/sdk/core-client';
 import { REGISTRATION_TTL_MS } from '@muster/services';
-import { DEADLINES, type Drain, type Listing, type ListingState, type ServiceSpec } from '@muster/supervisor';
+import {
+  type AnswerReports,
+  type AnswerSource,
+  DEADLINES,
+  type Drain,
+  type Listing,
+  type ListingState,
+  type ServiceSpec,
+} from '@muster/supervisor';
 import { describeRefusal } from '../client/registry-client.ts';
 import type { Access, Agent } from './agent.ts';
 
@@ -34,6 +43,7 @@ class OwnListing implements Listing {
   readonly #id: string;
   readonly #ending = new AbortController();
   #registration: Promise<ChangeableRegistration> | undefined;
+  #confirmed: Registration | undefined;
 
   constructor(agent: Agent, spec: ServiceSpec, id: string) {
     this.#agent = agent;
@@ -90,6 +100,10 @@ class OwnListing implements Listing {
     await registration?.close();
   }
 
+  reportAnswers(source: AnswerSource): AnswerReports | undefined {
+    return this.#confirmed && reportAnswers(this.#confirmed, source);
+  }
+
   async #register(): Promise<ChangeableRegistration> {
     const { signal } = this.#ending;
     // The SDK would warn in its own words, and the port may be that of another project's registry.
@@ -109,6 +123,7 @@ class OwnListing implements Listing {
       shutdown: false,
       signal,
     });
+    this.#confirmed = registration;
     return registration as ChangeableRegistration;
   }
 

@@ -3,7 +3,7 @@ import { networkInterfaces } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { withBrackets, withoutBrackets } from '@muster/base';
 import { type Instance, type InstancePut, isLoopback, parseUrl, parseUrlPort } from '@muster/contract';
-import { probeGrpcAnswer, probeHttpAnswer } from '@muster/probes';
+import { type ProbeTarget, probeGrpcAnswer, probeHttpAnswer } from '@muster/probes';
 import type { Check } from '@muster/sdk';
 import { getInstance, send } from '@muster/sdk/admin';
 import { createHealthCheck, createProbeTlsChooser, type ProbeTlsChooser } from '@muster/sdk/health-check';
@@ -71,20 +71,26 @@ export class ProgramProbe implements Probe {
   }
 
   async requestAnswer(): Promise<CheckResult> {
-    const { scheme, host, port } = this.#findEndpoint();
+    const { scheme } = this.#findEndpoint();
     if (!speaksHttp({ scheme })) return { health: 'unknown', reason: 'it speaks no HTTP' };
 
     const answered = new AbortController();
     const signal = AbortSignal.any([answered.signal, this.#closing.signal]);
-    const address = { host, port, timeoutMs: DEADLINES.start.answerMs };
-    const tls = /^(https|grpcs|wss)$/.test(scheme) ? await this.#chooseTls(address) : undefined;
-    const target = { ...address, tls, headers: { 'user-agent': 'muster-probe' }, signal };
+    const target = { ...(await this.findTarget(DEADLINES.start.answerMs)), signal };
     if (scheme.startsWith('grpc')) return probeGrpcAnswer(target);
 
     const ask = (path: string) => probeHttpAnswer(target, path, scheme === 'h2c');
     const home = ask('/');
     const other = pause(DEADLINES.start.secondPathMs, UNKNOWN_PATH, { signal }).then(ask, () => home);
     return Promise.race([home, other]).finally(() => answered.abort());
+  }
+
+  /** Returns how a request reaches the program. `close` ends that request. */
+  async findTarget(timeoutMs: number): Promise<ProbeTarget> {
+    const { scheme, host, port } = this.#findEndpoint();
+    const address = { host, port, timeoutMs };
+    const tls = /^(https|grpcs|wss)$/.test(scheme) ? await this.#chooseTls(address) : undefined;
+    return { ...address, tls, headers: { 'user-agent': 'muster-probe' }, signal: this.#closing.signal };
   }
 
   async check(): Promise<CheckResult> {

@@ -97,6 +97,12 @@ export const RUN_FIELDS = {
     help: "Sets the program's proxy variables, so that it can call http://NAME.muster/.",
   },
   cacheFile: PROXY_FIELDS.cacheFile,
+  trial: {
+    type: 'text',
+    expected: 'calls or health',
+    accepts: (word) => word === 'calls' || word === 'health',
+    help: 'What the trial of a configuration rests on. With calls, the default, a busy program needs Prometheus metrics or callers that report. With health, it needs neither.',
+  },
 } satisfies Fields;
 const ENV = {
   type: 'list',
@@ -133,7 +139,7 @@ The program gets the signal when its requests in flight have finished.`,
     {
       'Usual flags': ['port', 'health', 'version', 'zone', 'namespace'],
       'Calling other services': ['upstream', 'env', 'proxy', 'allowed-origins', 'cache-file'],
-      'Shared configuration': ['config', 'config-check', 'config-reload'],
+      'Shared configuration': ['config', 'config-check', 'config-reload', 'trial'],
       'Where callers reach the program': ['address', 'url', 'listen-port', 'scheme'],
       'Which calls it gets': ['tag', 'meta', 'weight', 'warmup', 'lane'],
       'Health and shutdown': ['check', 'ttl', 'linger', 'finish', 'stop-signal', 'stop-grace-period'],
@@ -175,6 +181,7 @@ type RunValues = Record<string, unknown> & {
   upstream?: string[];
   proxy?: boolean;
   cacheFile?: string;
+  trial?: ServiceSpec['trial'];
 };
 
 /** Throws a `FieldError` for a bad value. It leaves in the environment only those variables that the program is to inherit. */
@@ -239,6 +246,7 @@ export function buildSpec(declaration: Declaration, given: Record<string, unknow
     setsProxy: values.proxy ?? false,
     cacheFile: values.cacheFile,
     configs: [],
+    trial: values.trial ?? 'calls',
     replicas: 1,
     restart: 'no',
     dependsOn: [],

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import fs from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { until } from '../../../../test/support/until.ts';
-import { listListeners, MachinePorts } from './sockets.ts';
+import { listListeners, listSocketUses, MachinePorts } from './sockets.ts';
 
 const ON_LINUX = { skip: process.platform !== 'linux' };
 
@@ -38,4 +38,27 @@ test('a look at a port does not join a read that has begun before it', ON_LINUX,
   await until(() => open.mock.callCount() > 0);
   await Promise.all([first, listListeners(port)]);
   assert.equal(open.mock.callCount(), 4);
+});
+
+test('a connection is listed once, whether it is open or either side has closed it', ON_LINUX, async (t) => {
+  const { server, port } = await listen(t);
+  const clientPorts: number[] = [];
+  for (const closer of ['client', 'server', 'nobody']) {
+    const client = connect(port, '127.0.0.1').resume();
+    t.after(() => client.destroy());
+    const [[accepted]] = await Promise.all([once(server, 'connection'), once(client, 'connect')]);
+    clientPorts.push(client.localPort as number);
+
+    client.write('ping');
+    await once(accepted, 'data');
+    if (closer === 'nobody') continue;
+    (closer === 'client' ? client : accepted).end();
+    await once(client, 'close');
+  }
+
+  await until(async () => {
+    const uses = await listSocketUses(port);
+    assert.deepEqual(uses.map(({ clientPort }) => clientPort).sort(), clientPorts.sort());
+    assert(uses.every(({ requests, quietMs = 0 }) => requests === 1 && quietMs >= 0 && quietMs < 60_000));
+  });
 });

@@ -1,16 +1,14 @@
 import {
   type CallStatus,
   classifyStatus,
+  findLatencyBin,
   isError,
-  LATENCY_SKETCH,
   type ReportRow,
   type TrialFrame,
 } from '@muster/contract';
 import type { Target } from '../pick/target.ts';
 import type { BodyKind } from './response-progress.ts';
 
-const { relativeAccuracy, lastBin } = LATENCY_SKETCH;
-const BINS_PER_LOG = 1 / Math.log((1 + relativeAccuracy) / (1 - relativeAccuracy));
 /** This many instances get a row each, or twice as many if they have errors or have expired. Further instances share a row for each version and zone. */
 const ROWS_MAX = 250;
 const COHORTS = 16;
@@ -18,11 +16,6 @@ const COHORTS = 16;
 export const TRIAL_PACE = 4;
 /** A meter that cannot be reported keeps at most this many rows from earlier trials. */
 const EARLIER_ROWS_MAX = 8 * ROWS_MAX;
-
-function findBin(latencyMs: number): number {
-  const microseconds = Math.max(1, latencyMs * 1000);
-  return Math.min(Math.ceil(Math.log(microseconds) * BINS_PER_LOG), lastBin);
-}
 
 type Labels = Omit<ReportRow, 'service' | 'calls' | 'errors'>;
 
@@ -182,7 +175,7 @@ export class TrafficMeter {
     if (target?.instance.lane !== undefined) return;
     this.#markDue();
 
-    const bin = latencyMs && findBin(latencyMs);
+    const bin = latencyMs && findLatencyBin(latencyMs);
     const row = this.#rows.get(target) ?? this.#add(target, isError(classifyStatus(status)));
     row.add(status, bin);
 
@@ -204,7 +197,11 @@ export class TrafficMeter {
     body?: BodyKind,
   ): void {
     this.#markDue();
-    this.#findOperationRow(operation, undefined, onTrial)?.add(status, latencyMs && findBin(latencyMs), body);
+    this.#findOperationRow(operation, undefined, onTrial)?.add(
+      status,
+      latencyMs && findLatencyBin(latencyMs),
+      body,
+    );
   }
 
   /** Finds the row of an operation, or adds it if there is room. `version` is given for a call whose version chance has chosen. */

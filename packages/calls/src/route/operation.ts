@@ -14,6 +14,18 @@ const OVERDUE = { leastMs: 250, latencies: 4, decay: 0.99 } as const;
 /** Two aborts count as timeouts if both waited at least `leastMs`, their waits differ by at most `part`, and they ended `apartMs` apart. */
 const TIMED_ABORT = { leastMs: 50, part: 0.1, apartMs: 10, unequalMax: 8 } as const;
 
+/** Health checks and scrapes have these usual paths. `/status` and `/ping` are not among those, because they are often business. */
+const CHECK =
+  /^(?:(?:GET|HEAD) (?:\/api|\/actuator|\/-)?(?:\/v\d+)?\/_*(?:health(?:z|y|[-_]?check)?|livez|liveness|readyz?|readiness|metrics|prometheus)(?:\/(?:live|ready|liveness|readiness))?\/?$|\/grpc\.health\.v1\.Health\/)/;
+
+/** Whether an operation is a check, whoever asks for it. */
+export const isCheck = (operation: string): boolean => CHECK.test(operation);
+
+/** Returns a path without its query, and with `{id}` for each segment that looks like one. */
+export function toTemplate(path: string): string {
+  return (path.split('?', 1)[0] as string).replace(ID, '/{id}').replace(HASHED, '/{id}');
+}
+
 /** What a request does: a gRPC method such as `/shop.Cart/Add`, or an HTTP method with a path's template, such as `GET /orders/{id}`. */
 export class Operation {
   readonly name: string;
@@ -55,9 +67,7 @@ export class Operations {
   readonly #other = new Operation('other');
 
   find(method: string, path: string, isGrpc: boolean): Operation {
-    const template = isGrpc
-      ? path
-      : `${method} ${path.split('?', 1)[0]?.replace(ID, '/{id}').replace(HASHED, '/{id}')}`;
+    const template = isGrpc ? path : `${method} ${toTemplate(path)}`;
     return this.#known.get(template) ?? this.#add(template.trim(), isGrpc);
   }
 

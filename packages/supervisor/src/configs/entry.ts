@@ -18,7 +18,10 @@ export class Entry {
 
   readonly #loop: MainLoop;
   #subscription: ConfigSubscription | undefined;
-  readonly #answers = new WeakMap<ConfigValue, ConfigAnswer['state']>();
+  readonly #answers = new WeakMap<ConfigValue, ConfigAnswer>();
+  /** The latest offer or value to take. */
+  #heard: ConfigValue | undefined;
+  #isUncounted = false;
   #newsAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(loop: MainLoop, spec: ConfigSpec) {
@@ -29,6 +32,11 @@ export class Entry {
   /** When the other entries have had time to hear of the same revision. */
   get gatheredAtMs(): number {
     return this.#newsAtMs + DEADLINES.config.gatherMs;
+  }
+
+  /** The versions of the value on offer or on trial, if its change wants to know whether the instance's answers are counted. */
+  get question(): string | undefined {
+    return this.#heard?.needsEvidence ? this.#heard.versions : undefined;
   }
 
   open(
@@ -56,10 +64,20 @@ export class Entry {
 
   /** Sends an answer if it is news. A value that was taken stays so while the program restarts. */
   answer(value: ConfigValue, answer: ConfigAnswer): void {
-    const last = this.#answers.get(value);
+    const last = this.#answers.get(value)?.state;
     if (last === answer.state || (last === 'taken' && answer.state === 'taking')) return;
-    this.#answers.set(value, answer.state);
-    this.#subscription?.answer(value, answer);
+    this.#answers.set(value, answer);
+    this.#send(value, answer);
+  }
+
+  /** Adds this to all further answers. If it is news, the last answer to the `question` is sent again. */
+  noteUncounted(isUncounted: boolean): void {
+    if (isUncounted === this.#isUncounted) return;
+    this.#isUncounted = isUncounted;
+
+    const value = this.#heard;
+    const answer = value?.needsEvidence && this.#answers.get(value);
+    if (value && answer) this.#send(value, answer);
   }
 
   nameInstance(id: string): void {
@@ -69,6 +87,10 @@ export class Entry {
   close(): void {
     this.#subscription?.close();
     this.#subscription = undefined;
+  }
+
+  #send(value: ConfigValue, answer: ConfigAnswer): void {
+    this.#subscription?.answer(value, this.#isUncounted ? { ...answer, isUncounted: true } : answer);
   }
 
   #take(value: ConfigValue): void {
@@ -82,8 +104,10 @@ export class Entry {
   }
 
   /** News that keeps coming does not prolong the wait for the other entries. */
-  #hear({ text }: ConfigValue): void {
+  #hear(value: ConfigValue): void {
+    const { text } = value;
     const { nowMs } = this.#loop;
+    this.#heard = value;
     if (text !== this.wanted?.text && nowMs > this.gatheredAtMs) this.#newsAtMs = nowMs;
     if (text !== this.wanted?.text) this.refusal = undefined;
     this.#loop.wake();

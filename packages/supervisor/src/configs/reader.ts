@@ -7,6 +7,8 @@ import {
   type Host,
 } from '../core/host.ts';
 import type { MainLoop } from '../core/main-loop.ts';
+import { Past } from '../evidence/past.ts';
+import type { Side } from '../evidence/sampler.ts';
 import type { Delivery, Instance } from '../instance/instance.ts';
 import { Entry } from './entry.ts';
 import type { Failure } from './failures.ts';
@@ -40,6 +42,7 @@ export class Reader {
   readonly #overtaken = new WeakSet<Instance>();
   /** The last values that each instance could not be changed to. */
   readonly #givenUp = new WeakMap<Instance, ConfigValues>();
+  readonly #past = new Past();
   #openedAtMs: number | undefined;
   #namedId: string | undefined;
   /** The latest instance whose program was started. */
@@ -160,6 +163,7 @@ export class Reader {
     if (instance.isRunning) this.#detectOvertaking(instance);
 
     this.#name(instance);
+    this.#consultSampler(instance);
     this.#answerOffers(instance);
     for (const [index, entry] of this.#entries.entries())
       if (entry.wanted)
@@ -170,6 +174,23 @@ export class Reader {
     if (id === this.#namedId) return;
     this.#namedId = id;
     for (const entry of this.#entries) entry.nameInstance(id);
+  }
+
+  #consultSampler({ sampler, delivery }: Instance): void {
+    if (sampler) {
+      sampler.past = this.#past;
+      sampler.side = this.#findSide(delivery.values);
+      sampler.ask(this.#entries.find(({ question }) => question !== undefined)?.question);
+    }
+    for (const entry of this.#entries) entry.noteUncounted(sampler?.isUncounted === true);
+  }
+
+  /** The registry names an instance for a trial before that has the value, and also if its successor is to get it. */
+  #findSide(values: ConfigValues): Side | undefined {
+    const wanted = this.#entries.map((entry) => entry.wanted ?? NO_VALUE);
+    if (hasTrial(listChanged(values, wanted))) return 'neither';
+    if (hasTrial(values)) return 'trial';
+    return hasTrial(wanted) ? 'control' : undefined;
   }
 
   /** Tells whether the latest program has crashed on values that had yet to work, or was left with them by a failed reload. */
@@ -272,7 +293,9 @@ export class Reader {
   /** The offers of all entries are checked together, because one file may include another. */
   #answerOffers(instance: Instance): void {
     if (!this.#entries.some(({ offer }) => offer)) return;
-    const answer = this.#checkOffers(this.#findTarget(instance));
+    const checked = this.#checkOffers(this.#findTarget(instance));
+    const isEarly = checked.state === 'accepted' && instance.isReady && instance.sampler?.isInDoubt;
+    const answer: ConfigAnswer = isEarly ? { state: 'checking' } : checked;
     for (const entry of this.#entries) {
       if (entry.offer) entry.answer(entry.offer, answer);
       if (answer.state !== 'checking') entry.offer = undefined;

@@ -60,6 +60,26 @@ export const DEADLINES = {
     startingMs: 10_000,
   },
 
+  evidence: {
+    /** A program's counters are read this often during a trial, and otherwise as often as Prometheus usually reads them. */
+    trialScrapeMs: 500,
+    pastScrapeMs: 15_000,
+    /** A scrape may take this long. The first one of a JVM takes seconds on a busy machine. */
+    scrapeMs: 5_000,
+    /** A lone instance is compared with the scrapes of this long before its trial. */
+    pastMs: 30_000,
+    /** The sockets of a program without counters are looked at this often while an offer waits, and this often afterwards. */
+    offerLookMs: 200,
+    trialLookMs: 1_000,
+    /** Three requests within this time make a program busy. One call a second does that, and a health check every two seconds does not. */
+    businessMs: 3_500,
+    /** An offer waits for further requests until the last one is this old, and for at most `offerMs`. */
+    quietMs: 1_200,
+    offerMs: 3_000,
+    /** A program may count a request, and close its connection, this long after its answer. */
+    afterAnswerMs: 100,
+  },
+
   /** The limits of a stop that depend on what has caused it. `StopLimits` explains the columns. */
   stopBy: {
     /** Ctrl-C, under `up` or `run`. */

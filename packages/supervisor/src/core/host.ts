@@ -1,5 +1,5 @@
 /** The interfaces through which the supervisor reaches the world. `musterd` implements them for a machine, and the simulator on virtual time. */
-import type { InstanceHealth, Rollout } from '@muster/contract';
+import type { InstanceHealth, ReportRow, Rollout } from '@muster/contract';
 import type { CommandLine, ConfigSpec, ServiceSpec, Signal } from './service-spec.ts';
 
 /** Prints a line for the user. */
@@ -38,6 +38,8 @@ export type Started = {
   readonly probe: Probe;
   /** An instance without files may have no folder. */
   readonly folder?: ConfigFolder | undefined;
+  /** A host without it has no evidence of the program's answers. */
+  readonly observer?: Observer;
 };
 
 /** How a program has ended. */
@@ -95,6 +97,54 @@ export interface Probe {
   close(): void;
 }
 
+/** Finds out what others ask of one running program. */
+export interface Observer {
+  /** Reads the program's Prometheus metrics, within a bounded time. */
+  scrape(): Promise<Scrape>;
+  /** Lists the open and the lately closed connections at the program's port, as far as the system tells. */
+  listSockets(): Promise<readonly SocketUse[]>;
+}
+
+export type Scrape = {
+  /** They are absent if the scrape has failed, or if no metric counts the answers by status so far. */
+  readonly counters: Counters | undefined;
+  /** Whether the program has answered, and with something else than metrics. */
+  readonly lacksMetrics: boolean;
+};
+
+/** What one process of a program has counted since its start. */
+export type Counters = {
+  /** When the process has started and when it has begun to count, as far as it tells. That sets it apart from other processes. */
+  readonly origin: readonly string[];
+  /** Its answers, without those of `probes`. */
+  readonly served: ServedCalls;
+  /** Its answers at paths of health checks and of metrics. */
+  readonly probes: number;
+  /** The scrapes that it has answered, or 0 if it does not count them apart. */
+  readonly scrapes: number;
+};
+
+/** Answers by their operation, such as `GET /items/{id}`. That is only `GET` if the counter has no paths. */
+export type ServedCalls = ReadonlyMap<string, Answers>;
+
+export type Answers = {
+  /** The number of answers with each status. */
+  readonly statuses: Counts;
+  /** For some numbers of milliseconds, how many answers took at most that long. */
+  readonly buckets: Counts;
+};
+
+export type Counts = Readonly<Record<string, number>>;
+
+export type SocketUse = {
+  /** The client's port, which tells the connections apart. */
+  readonly clientPort: number;
+  /** About how many requests the connection has carried. It is 1 if the system does not tell. */
+  readonly requests: number;
+  /** The time since its last request, or since its end. It is absent if the system does not tell. */
+  readonly quietMs?: number;
+};
+
 export type PortUsage = {
   /** Whether the system tells of its sockets, as only Linux does. */
   readonly isKnown: boolean;
@@ -149,6 +199,30 @@ export interface Listing {
   announceCut(): Promise<void>;
   /** Deregisters the instance for good. */
   close(): Promise<void>;
+  /** Reports the answers of a registered instance until it leaves. Returns `undefined` if the instance reports nothing. */
+  reportAnswers?(source: AnswerSource): AnswerReports | undefined;
+}
+
+/** The trial of a configuration in an instance's service. */
+export type OwnTrial = {
+  /** The `trial` of the rows that are counted from now on. */
+  readonly since: number;
+  /** Whether the registry names this instance for the trial. It may not have the value yet. */
+  readonly isOnTrial: boolean;
+};
+
+export type AnswerRow = Omit<ReportRow, 'service'>;
+
+export interface AnswerSource {
+  /** Gets `undefined` when the trial or the connection has ended. */
+  setTrial(trial: OwnTrial | undefined): void;
+  /** Returns each row once. */
+  take(): readonly AnswerRow[];
+}
+
+export interface AnswerReports {
+  /** Takes the source's rows, and sends them. */
+  flush(): void;
 }
 
 /** One service calls another. Both are given by their names. */
@@ -206,6 +280,8 @@ export type ConfigAnswer = {
   readonly state: 'checking' | 'accepted' | 'taking' | 'taken' | 'refused' | 'failed';
   /** Why the value is refused, or has failed. */
   readonly reason?: string;
+  /** Whether the instance is busy, and does not count its answers. */
+  readonly isUncounted?: boolean;
 };
 
 export interface ConfigSubscription {
@@ -243,6 +319,8 @@ export type ConfigValue = {
   readonly isTrial: boolean;
   /** Whether the output of a command that has seen the value must not be shown. */
   readonly isSecret: boolean;
+  /** Whether its change wants to know if the instance's answers are counted. */
+  readonly needsEvidence?: boolean | undefined;
 };
 
 /** One value for each entry of a spec's `configs`, in their order. */

@@ -50,6 +50,8 @@ export type ServiceSpec = {
 
   /** The configurations that the program gets as files or as variables. */
   readonly configs: readonly ConfigSpec[];
+  /** With `health`, the supervisor gives the trial of a configuration no evidence of the program's answers, and holds no change for lack of it. */
+  readonly trial: 'calls' | 'health';
 
   /** The number of instances. */
   readonly replicas: number;

@@ -17,6 +17,8 @@ import { Notices } from '../core/notices.ts';
 import { Poll } from '../core/poll.ts';
 import { type ServiceSpec, type Signal, takesCalls } from '../core/service-spec.ts';
 import { StateMachine } from '../core/state-machine.ts';
+import { OwnRequests } from '../evidence/own-requests.ts';
+import { needsSampler, Sampler } from '../evidence/sampler.ts';
 import { HealthMonitor } from './health-monitor.ts';
 import { Registration } from './registration.ts';
 import {
@@ -82,6 +84,8 @@ export class Instance {
   delivery: Delivery = { values: [], isOnProbation: false };
   /** The program's files, from its start until its last process has ended. */
   folder: ConfigFolder | undefined;
+  /** Gives trials the evidence of the program's answers, if it speaks HTTP and has been started. */
+  sampler: Sampler | undefined;
   /** Whether the program has ever been ready. */
   hasServed = false;
   /** When the program was started. */
@@ -275,7 +279,11 @@ export class Instance {
     this.announce();
     const { values } = this.delivery;
     const launch = { id: this.id, label: this.#label, port: this.#port?.value ?? 0, values };
-    const { program, probe, folder } = this.#host.processes.start(this.spec, launch);
+    const { program, folder, observer, ...started } = this.#host.processes.start(this.spec, launch);
+    const own = new OwnRequests(this.#loop);
+    const isSampled = observer !== undefined && needsSampler(this.spec);
+    const probe = isSampled ? own.watch(started.probe) : started.probe;
+    if (isSampled) this.sampler = new Sampler(this.#loop, this.spec, observer, own);
     this.folder = folder;
     this.program = program;
     this.#probe = probe;
@@ -300,6 +308,7 @@ export class Instance {
 
   #reportServing(): void {
     this.hasServed = true;
+    this.sampler?.open(this.#registration.reportAnswers(this.sampler));
     if (!this.url) return;
     const { lane } = this.spec.fields;
     const inLane = lane ? ` in the lane ${lane}` : '';
@@ -311,6 +320,7 @@ export class Instance {
     if (this.#stop) return 'draining';
 
     this.#publishHealth();
+    this.sampler?.watch(this.delivery.values);
     return undefined;
   }
 

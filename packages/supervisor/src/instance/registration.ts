@@ -1,5 +1,5 @@
 import { DEADLINES } from '../core/deadlines.ts';
-import type { Host, Listing, ListingState } from '../core/host.ts';
+import type { AnswerReports, AnswerSource, Host, Listing, ListingState } from '../core/host.ts';
 import type { MainLoop, Task } from '../core/main-loop.ts';
 import { type ServiceSpec, speaksHttp } from '../core/service-spec.ts';
 import type { Stop } from './stop.ts';
@@ -80,6 +80,10 @@ export class Registration {
     const drained = this.#listing.drain({ timeoutMs, lingerMs: this.#spec.lingerMs, refusesCalls });
     this.#drain = this.#loop.track(drained);
     this.#checkReachability();
+  }
+
+  reportAnswers(source: AnswerSource): AnswerReports | undefined {
+    return this.#listing.reportAnswers?.(source);
   }
 
   announceCut(): void {

@@ -106,6 +106,7 @@ export function drawService(prng: Prng, earlier: readonly Version[]): Version {
     setsProxy: false,
     cacheFile: undefined,
     configs: [],
+    trial: 'calls',
     replicas: isExclusive ? 1 : prng.int(1, 3),
     restart: kind === 'job' ? 'no' : prng.pick(['on-failure', 'on-failure', 'always', 'no']),
     dependsOn: earlier.filter(() => prng.chance(0.3)).map((needed) => drawDependency(prng, needed)),

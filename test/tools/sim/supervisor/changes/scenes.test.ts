@@ -43,6 +43,7 @@ const WEB: Version = {
   setsProxy: false,
   cacheFile: undefined,
   configs: [{ source: ['c0'], check: 'check', target: 'file', reload: undefined }],
+  trial: 'calls',
   replicas: 1,
   restart: 'always',
   dependsOn: [],

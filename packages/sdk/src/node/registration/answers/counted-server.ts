@@ -3,9 +3,9 @@ import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:
 import type { ServerHttp2Stream } from 'node:http2';
 import type { Server, Socket } from 'node:net';
 import { groupBy } from '@muster/base';
-import { Operations, SERVICE_HEADER } from '@muster/calls';
+import { isCheck, Operations, SERVICE_HEADER } from '@muster/calls';
 import { type Answer, Http1Answer, Http2Answer, isGrpcType, UpgradeAnswer } from './answer.ts';
-import { isCheck, isFromChecker } from './business.ts';
+import { isFromChecker } from './business.ts';
 import type { InstanceCounter, Tally } from './instance-counter.ts';
 import { OpenRequest } from './open-request.ts';
 

@@ -1,0 +1,66 @@
+import { DEADLINES } from '../core/deadlines.ts';
+import type { SocketUse } from '../core/host.ts';
+import type { OwnRequests, Span } from './own-requests.ts';
+
+/** A socket does not show its paths. But this many requests within `businessMs` are more than a load balancer's checks and Prometheus make. */
+const BUSY_REQUESTS = 3;
+/** The kernel tells the age of a socket in ticks of up to this length. */
+const TICK_MS = 10;
+
+/** Tells from the sockets at a program's port whether others keep sending it requests. */
+export class Business {
+  /** When the program was found to be busy. */
+  busyAtMs: number | undefined;
+  /** When the sockets were last looked at. */
+  lookedAtMs: number | undefined;
+
+  readonly #own: OwnRequests;
+  readonly #startedAtMs: number;
+  readonly #askedAtMs: number;
+  /** The `requests` of each socket at the last look. */
+  #known = new Map<number, number>();
+  /** The times of the latest requests, the newest first. */
+  #requestsAtMs: readonly number[] = [];
+
+  /** What came before `startedAtMs` was meant for another program. Requests must go on after `askedAtMs`. */
+  constructor(own: OwnRequests, startedAtMs: number, askedAtMs: number) {
+    this.#own = own;
+    this.#startedAtMs = startedAtMs;
+    this.#askedAtMs = askedAtMs;
+  }
+
+  /** Whether a further look may soon find the program busy. */
+  get isInDoubt(): boolean {
+    if (this.lookedAtMs === undefined) return true;
+    const [latestAtMs = Number.NEGATIVE_INFINITY] = this.#requestsAtMs;
+    return this.lookedAtMs - latestAtMs < DEADLINES.evidence.quietMs;
+  }
+
+  /** `look` is the time in which the sockets were read. */
+  note(sockets: readonly SocketUse[], look: Span): void {
+    const timesMs = sockets.flatMap((socket) => this.#listNewRequests(socket, look));
+    const recentMs = [...this.#requestsAtMs, ...timesMs].filter((atMs) => this.#isRecent(atMs, look));
+    this.#requestsAtMs = recentMs.sort((a, b) => b - a).slice(0, BUSY_REQUESTS);
+    this.#known = new Map(sockets.map(({ clientPort, requests }) => [clientPort, requests]));
+    this.lookedAtMs = look.fromMs;
+
+    const goesOn = this.#requestsAtMs.some((atMs) => atMs >= this.#askedAtMs);
+    if (goesOn && this.#requestsAtMs.length === BUSY_REQUESTS) this.busyAtMs ??= look.toMs;
+  }
+
+  #isRecent(atMs: number, look: Span): boolean {
+    return atMs >= this.#startedAtMs && atMs > look.fromMs - DEADLINES.evidence.businessMs;
+  }
+
+  /** Only the last use of a socket has a time. So one that is new counts once, and a known one for what it has got since the last look. */
+  #listNewRequests({ clientPort, requests, quietMs }: SocketUse, look: Span): number[] {
+    const known = this.#known.get(clientPort);
+    const count = known === undefined ? Math.min(1, requests) : Math.min(BUSY_REQUESTS, requests - known);
+    const fromMs = quietMs === undefined ? this.lookedAtMs : look.fromMs - quietMs - TICK_MS;
+    if (count <= 0 || fromMs === undefined || !this.#isRecent(fromMs, look)) return [];
+
+    const toMs = look.toMs - (quietMs ?? 0) + TICK_MS;
+    const isOwn = known === undefined && this.#own.claim({ fromMs, toMs });
+    return isOwn ? [] : new Array(count).fill(fromMs);
+  }
+}
