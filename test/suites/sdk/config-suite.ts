@@ -171,7 +171,10 @@ export function configSuite(startCluster: StartCluster): void {
     // The reader's value stays the same, because the later name covers the field.
     config.on('change', () => assert.fail('nothing has changed'));
     const { value } = config;
-    await set('base', '{ "a": 9, "b": { "c": 1, "d": 1 } }');
+    await assert.rejects(set('base', '{ "a": 9, "b": { "c": 1, "d": 1 } }'), {
+      code: 'CONFIG_UNCONFIRMED',
+      message: /shop,eu in namespace default overrides a$/,
+    });
     await until(() => layers()[0] === 'base@default 2');
     assert.equal(config.value, value);
     assert.equal((await muster.config('nowhere')).value, undefined);

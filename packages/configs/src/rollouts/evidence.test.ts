@@ -135,6 +135,15 @@ describe('a trial that the calls do not reach', () => {
 
     scene.set('orders-0', { instances: [] });
     assert.equal((await scene.run()).reason, 'orders: figures');
+    assert.deepEqual(scene.trials, ['orders-0', 'orders-1']);
+  });
+
+  test('stays with a reader that registers its first instance', async () => {
+    const scene = new Scene(makeFleet('orders', 3, { instances: [] }));
+    await scene.run(1000);
+
+    scene.set('orders-0', { instances: [{ service: 'orders', id: 'orders-0' }] });
+    assert.deepEqual([(await scene.run()).state, scene.trials], ['promoted', ['orders-0']]);
   });
 
   test('is rolled back if no reader of a service is left, but not if the change no longer alters its value', async () => {

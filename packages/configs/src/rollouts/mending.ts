@@ -28,18 +28,26 @@ function hasSpares({ progress, cohorts }: Situation, group: TrialGroup): boolean
 /** Looks for trial readers that have left in order. A service that has none left needs others, or its trial would show nothing. */
 export function findMending(situation: Situation): Decision | undefined {
   const { progress, census } = situation;
-  const emptied = progress.trial.filter(
-    (group) => !isOccupied(situation, group) && hasSpares(situation, group),
-  );
+  const staying = new Map(census.readers.filter(mayTry).map((reader) => [hashReader(reader.id), reader]));
+
+  // A reader without a service may have registered an instance since, and goes on with its trial.
+  const isEmpty = (group: TrialGroup): boolean =>
+    group.service === undefined
+      ? !group.readers.some((hash) => staying.has(hash))
+      : !isOccupied(situation, group);
+  const emptied = progress.trial.filter((group) => isEmpty(group) && hasSpares(situation, group));
 
   // Programs without a service may be jobs, which end all the time.
   const drained = emptied.find((group) => isWornOut(group) && group.service !== undefined);
   if (drained) return hold(progress, reasons.describeExodus(drained));
 
-  const refill = emptied.filter((group) => !isWornOut(group)).map(toGroupKey);
-  const staying = new Set(census.readers.filter(mayTry).map(({ id }) => hashReader(id)));
+  const refilled = emptied.filter((group) => !isWornOut(group));
   const haveSomeLeft = progress.trial.some(({ readers }) => readers.some((hash) => !staying.has(hash)));
-  return refill.length > 0 || haveSomeLeft ? { action: 'mend', refill, passOver: [] } : undefined;
+  if (refilled.length === 0 && !haveSomeLeft) return undefined;
+
+  const isDeregistered = (hash: string): boolean => staying.get(hash)?.instances.length === 0;
+  const passOver = refilled.flatMap(({ readers }) => readers).filter(isDeregistered);
+  return { action: 'mend', refill: refilled.map(toGroupKey), passOver };
 }
 
 function listUntried({ progress, verdicts }: Situation): TrialGroup[] {
