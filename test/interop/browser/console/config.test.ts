@@ -163,6 +163,17 @@ async function rollout(t: TestContext): Promise<void> {
     versions.map(({ state }) => state),
     ['promoted', 'rolled-back', 'refused', 'promoted'],
   );
+
+  await set('orders', 'pageSize: 40\n', '&every=1s');
+  await card('Last change')
+    .getByText(/1 of 3 instances, .* no call has tried the value/)
+    .waitFor();
+
+  await button('Edit').click();
+  await editor().fill('pageSize: 50\n');
+  await dialog().getByLabel('Calls that the trial must see').fill('500');
+  await submit('Save');
+  await card('Last change').getByText('the trial needs 500 calls').waitFor();
 }
 
 async function secret(): Promise<void> {
