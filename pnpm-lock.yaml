@@ -443,6 +443,9 @@ importers:
       '@muster/store-access':
         specifier: workspace:*
         version: link:../store-access
+      '@muster/verdicts':
+        specifier: workspace:*
+        version: link:../verdicts
       dot-properties:
         specifier: ^1.1.2
         version: 1.1.2
@@ -844,6 +847,9 @@ importers:
       '@muster/store-access':
         specifier: workspace:*
         version: link:../store-access
+      '@muster/verdicts':
+        specifier: workspace:*
+        version: link:../verdicts
     devDependencies:
       '@muster/calls':
         specifier: workspace:*
@@ -924,6 +930,15 @@ importers:
         version: link:../kv
 
   packages/supervisor:
+    dependencies:
+      '@muster/base':
+        specifier: workspace:*
+        version: link:../base
+      '@muster/contract':
+        specifier: workspace:*
+        version: link:../contract
+
+  packages/verdicts:
     dependencies:
       '@muster/base':
         specifier: workspace:*

@@ -1,4 +1,4 @@
-import { testBadChanges, testHarmlessChanges, testSpecialCases } from '../tools/sim/trials/suite.ts';
+import { testBadChanges, testHarmlessChanges, testSpecialCases } from '../tools/sim/verdicts/trial-suite.ts';
 
 testHarmlessChanges(5000);
 testBadChanges(100);

@@ -46,6 +46,7 @@ const PROGRAMS = {
   'sim:configs': 'test/tools/sim/configs/main.ts',
   'sim:fleet': 'test/tools/sim/fleet/main.ts',
   'sim:supervisor': 'test/tools/sim/supervisor/main.ts',
+  'sim:verdicts': 'test/tools/sim/verdicts/main.ts',
   planted: 'test/tools/planted/main.ts',
   chaos: 'test/tools/chaos/main.ts',
   'power-cut': 'test/tools/power-cut/main.ts',
@@ -59,6 +60,7 @@ const PROGRAMS = {
  */
 const FLAGS = {
   sim: ['--min-semi-space-size=64', '--max-semi-space-size=64', '--no-parallel-scavenge'],
+  'sim:verdicts': ['--min-semi-space-size=64', '--max-semi-space-size=64', '--no-parallel-scavenge'],
   'sim:fleet': ['--min-semi-space-size=64', '--max-semi-space-size=64', '--max-old-space-size=8192'],
 };
 if (!Object.hasOwn(PROGRAMS, target)) {

@@ -65,7 +65,6 @@ export class Configs {
   readonly #parts: StoreParts;
   readonly #queries: ConfigQueries;
   readonly #commands: ConfigCommands;
-  readonly #harm: Harm;
   readonly #returning: ReturningReaders;
   readonly #rollouts: Rollouts;
   readonly #requests: RolloutRequests;
@@ -107,12 +106,11 @@ export class Configs {
       findAhead: (ids) => this.following.findAhead(ids),
     });
 
-    this.#harm = new Harm(registry);
     this.#rollouts = new Rollouts({
       ...this.#parts,
       writer: { advance: (change, progress) => this.#advance(change, progress) },
       readers: this.readers,
-      evaluator: evaluator ?? this.#harm,
+      evaluator: evaluator ?? new Harm(registry),
       findHiding: ({ layers, progress }, readers) =>
         findHiding(this.#parts, layers, readers, { isUrgent: progress.plan.isKillSwitch === true }),
       onDone: (state) => this.outcomes.set(state, (this.outcomes.get(state) ?? 0) + 1),
@@ -122,7 +120,6 @@ export class Configs {
 
   /** Follows the store until the signal fires, and advances the changes while this server `isElected`. */
   follow(isElected: () => boolean, signal: AbortSignal): void {
-    onAbort(signal, () => this.#harm.close());
     onAbort(signal, () => this.readers.close());
     this.#rollouts.drive(isElected, signal);
     this.table.follow(signal);

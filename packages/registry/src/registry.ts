@@ -1,4 +1,5 @@
 import { LIMITS } from '@muster/admission';
+import type { TrialFrame } from '@muster/contract';
 import {
   type Heartbeat,
   type InstanceFilter,
@@ -30,6 +31,8 @@ import { Session } from './election/session.ts';
 import { Audit, type AuditOptions } from './events/audit.ts';
 import { EVENT_LIMITS, type EventQuery, Events } from './events/events.ts';
 import type { EventLimits } from './events/recorder.ts';
+import { Inquiry } from './evidence/inquiry.ts';
+import { Observations } from './evidence/observations.ts';
 import { FEED_LIMITS, type FeedLimits, ServiceFeeds } from './feeds/service-feeds.ts';
 import { type Registrants, Revocations } from './revocation/revocations.ts';
 import { Rollouts } from './rollouts/rollouts.ts';
@@ -119,6 +122,8 @@ export class Registry {
   readonly routing: RoutingTable;
   /** Reads and changes rules, and which namespaces allow lanes. */
   readonly rules: RulesStore;
+  /** Gathers the calls by which canaries and trials are evaluated. */
+  readonly inquiry: Inquiry;
   readonly rollouts: Rollouts;
   /** Ends the calls to what a revoked login has registered, once a server has it `run`. */
   readonly revocations: Revocations;
@@ -157,16 +162,11 @@ export class Registry {
       yield;
       return options.publicKey;
     });
-    const { catalog, rules, traffic } = this;
-    this.rollouts = new Rollouts({
-      context,
-      session,
-      catalog,
-      table,
-      rules,
-      traffic,
-      peerQueries: this.peerQueries,
-    });
+    const announce = (frame: TrialFrame) => this.observers.announceTrial(frame);
+    const observations = new Observations(context.clock, this.traffic, announce);
+    this.inquiry = new Inquiry(context.clock, observations, this.peerQueries);
+    const { catalog, rules, inquiry } = this;
+    this.rollouts = new Rollouts({ context, session, catalog, table, rules, inquiry });
     this.#trafficReader = new TrafficReader(context, this.traffic, this.peerQueries);
     this.#callers = new Callers(context, this.observers, this.peerQueries, options);
     this.#feeds = new ServiceFeeds(context, limits);

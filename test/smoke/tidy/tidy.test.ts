@@ -48,6 +48,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
   'packages/admission': { values: ['base', 'contract'], types: [] },
   'packages/process': { values: ['base'], types: [] },
   'packages/services': { values: ['base', 'contract'], types: [] },
+  'packages/verdicts': { values: ['base', 'contract'], types: [] },
   'packages/files': { values: ['base', 'contract'], types: [] },
   'packages/raft': { values: ['base'], types: [] },
   'packages/kv': { values: ['base', 'admission', 'contract'], types: [] },
@@ -78,11 +79,21 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
   },
   'packages/peer': { values: ['base', 'admission', 'http-server'], types: ['raft', 'kv', 'member'] },
   'packages/registry': {
-    values: ['base', 'admission', 'contract', 'etcd', 'services', 'store-access'],
+    values: ['base', 'admission', 'contract', 'etcd', 'services', 'store-access', 'verdicts'],
     types: ['kv'],
   },
   'packages/configs': {
-    values: ['base', 'admission', 'contract', 'etcd', 'files', 'registry', 'services', 'store-access'],
+    values: [
+      'base',
+      'admission',
+      'contract',
+      'etcd',
+      'files',
+      'registry',
+      'services',
+      'store-access',
+      'verdicts',
+    ],
     types: ['kv'],
   },
   // The adapters and the gateway are given a Registry, and can reach nothing else of that package.
@@ -344,12 +355,13 @@ test('the private names of Node and of other libraries are in one file on each s
   );
 });
 
-test('raft, kv, member and the supervisor know no clock, no randomness, no timers and nothing of Node', () => {
+test('raft, kv, member, the supervisor and the judge know no clock, no randomness, no timers and nothing of Node', () => {
   const banned =
     /\bDate\b|Math\.random|\bset(Timeout|Interval|Immediate)\b|\bqueueMicrotask\b|\bperformance\b|\bprocess\.|\bBuffer\b|['"]node:/;
   const wrong: string[] = [];
   for (const { path, text } of sources) {
-    if (!/^packages\/(base|admission|raft|kv|member|supervisor)\/src\//.test(path) || isTest(path)) continue;
+    if (!/^packages\/(base|admission|raft|kv|member|supervisor|verdicts)\/src\//.test(path) || isTest(path))
+      continue;
     withoutComments(text)
       .split('\n')
       .forEach((line, i) => {

@@ -1,8 +1,9 @@
 /** Says which instances a trial should take, and with which others they are compared. */
 import { groupBy } from '@muster/base';
 import type { Instance, TrafficRow } from '@muster/contract';
+import type { Question } from '@muster/registry/evidence';
 import { computeSlowStart, isServing } from '@muster/services';
-import type { TrialQuestion } from './question.ts';
+import type { ServiceTrial } from './trial.ts';
 
 type InstanceTraffic = Pick<
   TrafficRow,
@@ -62,19 +63,22 @@ const findDifference = (a: readonly number[], b: readonly number[]) =>
 /** Reports cut a version at this length. */
 const getVersion = ({ version = '' }: Instance) => [...version].slice(0, 64).join('');
 
+/** Returns the number of a service's instances that serve, and are not on trial. */
+export function countPeers({ instances }: ServiceTrial, all: readonly Instance[]): number {
+  const onTrial = new Set(instances);
+  return all.filter((instance) => !onTrial.has(instance.id) && isServing(instance)).length;
+}
+
 /** Like is compared with like: an instance on trial with the others that run its version of the code. */
-export function findPeers(
-  ids: readonly string[],
-  all: readonly Instance[],
-): Pick<TrialQuestion, 'versions' | 'isAlone'> {
-  const onTrial = new Set(ids);
-  const called = all.filter((instance) => onTrial.has(instance.id) || isServing(instance));
-  const versions = [...groupBy(called, getVersion)].map(([version, alike]) => ({
-    version,
-    share: (100 * alike.filter(({ id }) => onTrial.has(id)).length) / alike.length,
-  }));
-  return {
-    versions: versions.filter(({ share }) => share > 0),
-    isAlone: called.every(({ id }) => onTrial.has(id)),
+export function toQuestion(trial: ServiceTrial, all: readonly Instance[]): Question {
+  const { ns, service, rollout, step, instances, taking } = trial;
+  const onTrial = new Set(instances);
+  const versions = new Set(all.filter(({ id }) => onTrial.has(id)).map(getVersion));
+  const candidate = {
+    instances,
+    versions: [...versions],
+    isAlone: countPeers(trial, all) === 0,
+    isTaking: taking.length > 0,
   };
+  return { ns, service, id: rollout, step: String(step), candidate };
 }

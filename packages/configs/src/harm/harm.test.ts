@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Instance } from '@muster/contract';
-import { findPeers, rankInstances } from './choice.ts';
-import { type CallsByService, findFailingCalls, OutgoingLog } from './outgoing-calls.ts';
+import { countPeers, rankInstances, toQuestion } from './choice.ts';
 import type { ServiceTrial } from './trial.ts';
 import { decide } from './verdict.ts';
 import { findAilments, measureCheckMs, noteVitals } from './vitals.ts';
@@ -66,10 +65,22 @@ test('without calls, a step lasts its time, or as long as a health check needs t
   const check = { http: '/', interval: '10s', timeout: '2s', failures: 3 };
   const verdict = { health: 'passing', reason: '', hasPassed: true } as const;
   const checkMs = measureCheckMs(toInstances({ a: { check, verdict } }));
-  const nothing = { peers: [], own: [], pastPeerCalls: 0, isAlone: true, wasAvoided: false, outgoing: [] };
-  const judge = (elapsedMs: number, facts = {}) =>
-    decide({ ...TRIAL, overtimeMs: elapsedMs - 10_000 }, { findings: [{ ...nothing, elapsedMs }], ...facts })
-      .verdict;
+  const none = { calls: 0, errors: 0, noInstance: 0, latency: [] };
+  const source = {
+    evidence: { samples: [], intervals: [] },
+    past: [],
+    totals: { candidate: none, control: none },
+  };
+  const nothing = {
+    calls: source,
+    overlapping: source,
+    outgoing: source,
+    called: { candidate: [], control: [] },
+  };
+  const judge = (elapsedMs: number, facts = {}) => {
+    const findings = { ...nothing, elapsedMs, quietMs: elapsedMs };
+    return decide({ ...TRIAL, overtimeMs: elapsedMs - 10_000 }, { findings, peers: 0, ...facts }).verdict;
+  };
 
   assert.deepEqual([judge(9999), judge(10_000)], ['wait', 'fine']);
   assert.deepEqual([judge(31_999, { checkMs }), judge(32_000, { checkMs })], ['wait', 'fine']);
@@ -118,23 +129,8 @@ test('an instance is compared with the serving ones of its version', () => {
     c: { version: '1', ...CRITICAL },
     d: { version: '2' },
   });
-  assert.deepEqual(findPeers(['a'], instances), { versions: [{ version: '1', share: 50 }], isAlone: false });
-  assert.equal(findPeers(['a'], toInstances({ a: {}, b: { status: 'draining' } })).isAlone, true);
-});
-
-test("an instance's own calls are harm only if they keep failing, and did not before or elsewhere", () => {
-  const calls = (bad: number, to = 'db'): CallsByService => new Map([[to, { bad, all: 20 }]]);
-  const judge = (before: CallsByService, peer: CallsByService, reports: readonly CallsByService[]) => {
-    const log = new OutgoingLog();
-    log.addPeer(peer);
-    for (const report of reports) log.addTrial('a', report, before);
-    return findFailingCalls(log.list())?.isProven;
-  };
-  const failing = [calls(20), calls(20)];
-
-  assert.equal(judge(calls(0), calls(0), failing), true);
-  assert.equal(judge(calls(0), new Map(), [calls(20, 'bd'), calls(20, 'bd')]), true);
-  assert.equal(judge(calls(0), calls(0), [calls(20)]), false);
-  assert.equal(judge(calls(20), calls(0), failing), undefined);
-  assert.equal(judge(calls(0), calls(20), failing), undefined);
+  const candidate = { instances: ['a'], versions: ['1'], isAlone: false, isTaking: false };
+  assert.deepEqual(toQuestion(TRIAL, instances).candidate, candidate);
+  assert.equal(countPeers(TRIAL, instances), 2);
+  assert.equal(countPeers(TRIAL, toInstances({ a: {}, b: { status: 'draining' } })), 0);
 });

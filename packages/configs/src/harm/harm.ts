@@ -1,39 +1,25 @@
 /** Evaluates the trials of configurations. Every server observes the reports of its own clients, and the elected server asks them all. */
-import { type Steps, waitAtMost } from '@muster/base';
+import { waitAtMost } from '@muster/base';
 import type { Instance } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import type { Registry } from '@muster/registry';
+import { PATIENCE_MS, type Question } from '@muster/registry/evidence';
 import type { StoreContext } from '@muster/store-access';
-import { findPeers, rankInstances } from './choice.ts';
-import type { Observation } from './observation.ts';
-import { Observations } from './observations.ts';
-import type { TrialFindings, TrialQuestion } from './question.ts';
+import { countPeers, rankInstances, toQuestion } from './choice.ts';
 import type { RankedInstance, ServiceTrial, TrialEvaluator, TrialVerdict } from './trial.ts';
 import { decide } from './verdict.ts';
-import { type Ailment, findAilments, measureCheckMs, noteVitals } from './vitals.ts';
+import { type Ailment, findAilments, measureCheckMs, noteVitals, type Vitals } from './vitals.ts';
 
-/** A server that hangs delays a verdict by at most this time. */
-const PATIENCE_MS = 500;
 /** Instances are ranked by their calls in this time. */
 const RECENT_MS = 30_000;
-const QUESTIONS_MAX = 16;
 
 type ServiceId = Pick<ServiceTrial, 'ns' | 'service'>;
 
 export class Harm implements TrialEvaluator {
   readonly #registry: Registry;
-  readonly #observations: Observations;
-  readonly #query;
 
   constructor(registry: Registry) {
-    const { context, traffic, observers, peerQueries } = registry;
     this.#registry = registry;
-    this.#observations = new Observations(context.clock, traffic, (frame) => observers.announceTrial(frame));
-    this.#query = peerQueries.add({
-      name: 'trialFindings',
-      questionsMax: QUESTIONS_MAX,
-      report: (questions: readonly TrialQuestion[]) => this.#report(questions),
-    });
   }
 
   async rank(
@@ -57,66 +43,34 @@ export class Harm implements TrialEvaluator {
   }
 
   async evaluate(trial: ServiceTrial): Promise<TrialVerdict> {
+    const { inquiry } = this.#registry;
     const all = await this.#listInstances(trial);
-    const known = this.#observations.find(trial)?.question;
-    const vitals = all ? noteVitals(known?.vitals, trial, all) : known?.vitals;
-    const { versions = [], isAlone = false } = all ? findPeers(trial.instances, all) : { ...known };
-    const { taking: _, ...step } = trial;
-    const observation = this.#observations.observe({ ...step, versions, isAlone, vitals });
+    if (!all) return { verdict: 'wait', reason: 'the instances cannot be listed', calls: 0, errors: 0 };
 
-    const ailments = all && vitals ? findAilments(vitals, trial, all) : [];
-    const [ailment] = await Promise.all([
-      this.#confirm(ailments, observation),
-      this.#queryPeers(observation),
-    ]);
+    // The other servers keep the vitals for this one's successor.
+    const asked = toQuestion(trial, all);
+    const last = inquiry.observations.find(asked)?.question;
+    const vitals = noteVitals(last?.step === asked.step ? (last.notes as Vitals) : undefined, trial, all);
+    const question = { ...asked, notes: vitals };
+    const findings = await inquiry.gather(question);
 
     const onTrial = new Set(trial.instances);
-    const checkMs = measureCheckMs(all?.filter(({ id }) => onTrial.has(id)) ?? []);
-    return decide(trial, {
-      findings: [observation.report(), ...observation.others.values()],
-      ailment,
-      checkMs,
+    const verdict = decide(trial, {
+      findings,
+      peers: countPeers(trial, all),
+      ailment: await this.#confirm(findAilments(vitals, trial, all), question),
+      checkMs: measureCheckMs(all.filter(({ id }) => onTrial.has(id))),
     });
-  }
-
-  close(): void {
-    this.#observations.close();
-  }
-
-  *#report(questions: readonly TrialQuestion[]): Steps<TrialFindings[]> {
-    // Callers must hear of all trials before the first instance changes.
-    const observations = questions.map((question) => this.#observations.observe(question));
-    const findings: TrialFindings[] = [];
-    for (const observation of observations) {
-      findings.push(observation.report());
-      yield;
-    }
-    return findings;
-  }
-
-  /** An answer that comes too late counts in the next round. A question that has not been sent by then is dropped. */
-  async #queryPeers({ question, others }: Observation): Promise<void> {
-    const client = { connection: this, aborted: false };
-    const gather = async () => {
-      for (const { server, report } of (await this.#query.ask(question, client)) ?? [])
-        if (report) others.set(server, report);
-    };
-    await waitAtMost(
-      this.#registry.context.clock,
-      PATIENCE_MS,
-      gather().catch(() => {}),
-    );
-    client.aborted = true;
+    if (verdict.verdict === 'fine') await inquiry.gather({ ...question, hasPassed: true });
+    return verdict;
   }
 
   /** Only the events tell an instance that has expired from one that has been deregistered. */
-  async #confirm(
-    ailments: readonly Ailment[],
-    { question, sinceMs }: Observation,
-  ): Promise<Ailment | undefined> {
+  async #confirm(ailments: readonly Ailment[], question: Question): Promise<Ailment | undefined> {
     const evident = ailments.find(({ kind }) => kind !== 'gone');
     if (evident || ailments.length === 0) return evident;
 
+    const sinceMs = this.#registry.inquiry.observations.find(question)?.past?.sinceMs ?? 0;
     const query = { ns: question.ns, service: question.service, type: ['expired'], sinceMs } as const;
     const answer = await this.#call((...own) => this.#registry.listEvents(query, ...own));
     return ailments.find(({ id }) => answer?.result.events.some(({ instance }) => instance === id));

@@ -1,14 +1,24 @@
 /** Gives the verdict on one step of a trial in one service, and puts it into words. */
-import { assess, type Difference } from './assessment.ts';
-import { findFailingCalls } from './outgoing-calls.ts';
-import type { TrialFindings } from './question.ts';
+import { classifyStatus } from '@muster/contract';
+import type { Findings, Source } from '@muster/registry/evidence';
+import {
+  type Comparison,
+  describeComparison,
+  evaluate,
+  MOST,
+  STANDARDS,
+  sum,
+  type Verdict,
+} from '@muster/verdicts';
 import type { ServiceTrial, TrialVerdict } from './trial.ts';
 import type { Ailment } from './vitals.ts';
 
-/** Suspicious evidence prolongs a step by at most this time. */
+/** Suspicious evidence prolongs a step by at most this time, and a service that has had no call for this long is idle. */
 const PROLONGED_MS = 10_000;
 /** Without calls, a step waits for the registry's health checks, but at most until it has lasted this long. */
 const CHECKS_MAX_MS = 60_000;
+/** The instances have tried a value once they have had one in `part` of the calls that were due to them, or else `enough` calls. */
+const TRIED = { part: 5, enough: 30 };
 
 const AILMENTS = {
   critical: 'has become critical',
@@ -22,47 +32,109 @@ const ASPECTS = {
   answer: 'are answered differently',
   speed: 'are slower',
 };
+const CONTROLS = { peers: 'to the other instances', past: 'before the change' };
 const IF_MEANT = '. If that is meant, make the change again with --now';
 
 type TrialFacts = {
   /** What the clients of all servers have reported. */
-  readonly findings: readonly TrialFindings[];
+  readonly findings: Findings;
+  /** The number of the service's other instances that serve. */
+  readonly peers: number;
   /** An instance on trial that has fallen ill or has expired. */
   readonly ailment?: Ailment | undefined;
   /** The time that the registry's checks need to find that an instance on trial has failed. */
   readonly checkMs?: number;
 };
 
-export function decide(trial: ServiceTrial, { findings, ailment, checkMs = 0 }: TrialFacts): TrialVerdict {
-  const who = nameInstances(trial.instances);
-  const isLate = trial.overtimeMs >= PROLONGED_MS;
-  const { difference, ejection, failsWithoutStandard, calls, errors } = assess(findings, isLate);
-  const harm = (reason: string): TrialVerdict => ({ verdict: 'harm', reason, calls, errors });
-  const wait = (reason: string): TrialVerdict => ({ verdict: 'wait', reason, calls, errors });
-  if (ailment) return harm(`${ailment.id} ${AILMENTS[ailment.kind]}`);
-
-  const outgoing = findFailingCalls(findings.flatMap((part) => part.outgoing));
-  if (difference?.isProven)
-    return harm(describe(who, difference) + (difference.aspect === 'errors' ? '' : IF_MEANT));
-  if (ejection) return harm(ejection);
-  if (failsWithoutStandard) return harm(`calls to ${who} fail: ${errors} of ${calls} were errors`);
-  if (outgoing?.isProven) return harm(`calls from ${who} fail more often: ${outgoing.text}`);
-
-  const figures =
-    calls > 0 ? `${who} had ${errors} errors in ${calls} calls` : `no caller has reported calls to ${who}`;
-  if (trial.overtimeMs < 0) return wait(figures);
-  if (difference && !isLate) return wait(`comparing for longer, because ${difference.describe()}`);
-  if (outgoing && !isLate) return wait(`comparing for longer, because ${outgoing.text}`);
-  if (calls > 0) return { verdict: 'fine', reason: `${figures}, which is no worse`, calls, errors };
-
-  const elapsedMs = Math.max(0, ...findings.map((part) => part.elapsedMs));
-  if (elapsedMs < Math.min(checkMs, CHECKS_MAX_MS))
-    return wait(`waiting for the health checks, because ${figures}`);
-  return { verdict: 'fine', reason: `${figures}, so only health and crashes have counted`, calls, errors };
+export function decide(trial: ServiceTrial, facts: TrialFacts): TrialVerdict {
+  const { totals } = chooseFullest(facts.findings);
+  const { calls, errors } = totals.candidate;
+  const [verdict, reason] = findVerdict(trial, facts);
+  return { verdict, reason, calls, errors: Math.min(errors, calls) };
 }
 
-function describe(who: string, { aspect, standard, describe }: Difference): string {
-  return `calls to ${who} ${ASPECTS[aspect]}: ${describe()} ${standard === 'past' ? 'before the change' : 'to the other instances'}`;
+/** Callers and instances may see the same calls, so the source that has seen more stands for both. */
+function chooseFullest({ calls, overlapping }: Findings): Source {
+  const count = ({ totals }: Source): number => totals.candidate.calls + totals.control.calls;
+  return count(overlapping) > count(calls) ? overlapping : calls;
+}
+
+function findVerdict(trial: ServiceTrial, facts: TrialFacts): [TrialVerdict['verdict'], string] {
+  const { findings, ailment, checkMs = 0 } = facts;
+  if (ailment) return ['harm', `${ailment.id} ${AILMENTS[ailment.kind]}`];
+
+  const who = nameInstances(trial.instances);
+  const isLate = trial.overtimeMs >= PROLONGED_MS;
+  const verdicts = evaluateSources(findings, isLate);
+  for (const [direction, { proven, control }] of verdicts)
+    if (proven[0]) return ['harm', describeHarm(`calls ${direction} ${who}`, proven[0], control)];
+
+  const { totals } = chooseFullest(findings);
+  const { calls, errors } = totals.candidate;
+  const figures = calls > 0 ? `${who} had ${errors} errors in ${calls} calls` : `no call to ${who} was seen`;
+  if (trial.overtimeMs < 0) return ['wait', figures];
+
+  const suspicious = verdicts.map(([, verdict]) => verdict.suspicious).find(Boolean);
+  if (suspicious && !isLate)
+    return ['wait', `comparing for longer, because ${describeComparison(suspicious)}`];
+
+  const others = `the other instances had ${totals.control.calls}`;
+  const reach = measureReach(totals, trial.instances.length / Math.max(1, facts.peers));
+  if (reach === 'kept away') return ['untried', `${figures}, while ${others}`];
+  if (reach === 'none yet' && findings.quietMs < PROLONGED_MS)
+    return ['wait', `waiting for a call to ${who}, because ${others}`];
+  if (calls > 0) return ['fine', `${figures}, which is no worse`];
+
+  if (findings.elapsedMs < Math.min(checkMs, CHECKS_MAX_MS))
+    return ['wait', `waiting for the health checks, because ${figures}`];
+  return ['fine', `${figures}, so only health and crashes have counted`];
+}
+
+/** Evaluates the calls to the trial's instances, and the calls from them. */
+function evaluateSources(findings: Findings, isLate: boolean): (readonly ['to' | 'from', Verdict])[] {
+  const { calls, overlapping, outgoing, called } = findings;
+  const evaluateIncoming = ({ evidence, past, totals }: Source) => {
+    const load =
+      totals.candidate.calls / called.candidate.length / (totals.control.calls / called.control.length);
+    return ['to', evaluate({ evidence, past, standard: STANDARDS.setting, load, isLate })] as const;
+  };
+
+  // Only callers see refused connections and timeouts, so their reports count even if the instances have seen more.
+  const incoming = chooseFullest(findings) === overlapping ? [calls, overlapping] : [calls];
+  // Each instance picks and avoids its own targets, so small differences in its own calls mean nothing.
+  const standard = { ...STANDARDS.setting, excess: MOST };
+  return [...incoming.map(evaluateIncoming), ['from', evaluate({ ...outgoing, standard, isLate })]];
+}
+
+/**
+ * A trial has tried a value only if its instances got calls while the service did, and got some of them right while the service did.
+ * `odds` is their number, divided by that of the other instances. Chance explains `none yet`, and does not explain `kept away`.
+ */
+function measureReach(
+  { candidate, control }: Source['totals'],
+  odds: number,
+): 'tried' | 'none yet' | 'kept away' {
+  const counts = [countCalls, countSuccesses].map((count) => ({
+    own: count(candidate),
+    due: odds * count(control),
+  }));
+  const isKeptAway = counts.some(
+    ({ own, due }) => own < Math.min(TRIED.enough, Math.floor(due / TRIED.part)),
+  );
+  if (isKeptAway) return 'kept away';
+  return counts.some(({ own, due }) => own === 0 && due > 0) ? 'none yet' : 'tried';
+}
+
+type Counts = Source['totals']['candidate'];
+
+const countCalls = ({ calls }: Counts): number => calls;
+const countSuccesses = ({ statuses = {} }: Counts): number =>
+  sum(Object.entries(statuses), ([status, count]) => (classifyStatus(status) === 'success' ? count : 0));
+
+function describeHarm(calls: string, comparison: Comparison, control: Verdict['control']): string {
+  const { aspect } = comparison.symptom;
+  const advice = aspect === 'errors' ? '' : IF_MEANT;
+  return `${calls} ${ASPECTS[aspect]}: ${describeComparison(comparison)} ${CONTROLS[control]}${advice}`;
 }
 
 function nameInstances([first = 'the trial', ...others]: readonly string[]): string {

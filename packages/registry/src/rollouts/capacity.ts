@@ -1,6 +1,6 @@
 import type { Instance } from '@muster/contract';
 import { computeSlowStart, isServing } from '@muster/services';
-import { sum } from './comparison.ts';
+import { sum } from '@muster/verdicts';
 
 /** The serving instances of a rollout's new version. */
 export type Capacity = {

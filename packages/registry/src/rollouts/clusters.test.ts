@@ -4,7 +4,7 @@ import { TrafficMeter } from '@muster/calls';
 import type { Rollout } from '@muster/contract';
 import { describeRoutes, parseRules } from '@muster/services';
 import { createFixedSource } from '@muster/services/testing';
-import { Analysis } from './analysis.ts';
+import { Observation } from '../evidence/observation.ts';
 import { planShare, planStart, planUnpin } from './plan.ts';
 
 test('a rollout divides the local calls, and another cluster keeps its share', () => {
@@ -29,7 +29,8 @@ test('calls to remote instances are not compared, however many rows they fill', 
   const remote = Array.from({ length: 600 }, (_, i) => ({ url: `${i}`, version: '2', cluster: 'eu' }));
   for (const instance of createFixedSource('orders', [...remote, { url: 'a', version: '2' }]).all)
     meter.record({ instance, isRemote: 'cluster' in instance } as never, 'GET /', '500', 1);
-  const analysis = new Analysis({ version: '2', share: 5 } as Rollout, { nowMs: () => 0 });
-  analysis.add('shop', meter.take());
-  assert.equal(analysis.report().canary.calls, 1);
+  const question = { ns: 'default', service: 'orders', id: '', step: '', candidate: { version: '2' } };
+  const observation = new Observation(question, { nowMs: () => 0, wallMs: () => 0 });
+  observation.addCalls({ caller: 'shop' }, meter.take());
+  assert.equal(observation.report().calls.totals.candidate.calls, 1);
 });

@@ -1,7 +1,7 @@
 /** Puts a rollout's verdict into words. */
 import type { TrafficCounts } from '@muster/contract';
-import type { Sides } from './analysis.ts';
-import { type Assessment, CALLS, isSuspicious } from './assessment.ts';
+import { type Comparison, describeComparison } from '@muster/verdicts';
+import { type Assessment, CALLS } from './assessment.ts';
 
 const NO_REPORTS =
   'no caller has reported any (with users on, only a service that lists this one under calls in the access file counts)';
@@ -13,17 +13,16 @@ export const REASONS = {
   repairs: (step) => `${step.version} is better, because ${describeBaseline(step)}`,
   baselineIsBroken: (step) =>
     `${describeBaseline(step)}, and ${step.version} ${step.baselineFault?.isCanaryBetter ? 'may be the repair' : 'does no better'}`,
-  failsMoreOften: ({ version, failing }) => `${version} fails more often: ${failing?.describe()}`,
-  answersDifferently: ({ version, changed }) => `${version} answers differently: ${changed?.describe()}`,
+  failsMoreOften: ({ version, failing }) => `${version} fails more often: ${describe(failing)}`,
+  answersDifferently: ({ version, changed }) => `${version} answers differently: ${describe(changed)}`,
   warmingUp: ({ version }) => `instances of ${version} are warming up`,
   noInstance: ({ version }) => `no instance of ${version} is serving`,
   rebalancing: ({ version }) =>
     `waiting, because callers are spreading their calls over the added instances of ${version}`,
   capacityHasGrown: ({ version }) =>
     `the step begins again, because instances of ${version} have become ready`,
-  overloaded: (step) => `${askForInstances(step, step.load, step.share)}: ${step.slow?.describe()}`,
-  slower: ({ version, slow }) => `${version} is slower: ${slow?.describe()}`,
-  ejected: ({ ejection = '' }) => ejection,
+  overloaded: (step) => `${askForInstances(step, step.load, step.share)}: ${describe(step.slow)}`,
+  slower: ({ version, slow }) => `${version} is slower: ${describe(slow)}`,
   tooFewCalls: ({ hasReports }) => {
     const lack = `there are too few calls to compare (${CALLS.step} on each side are needed)`;
     return hasReports ? lack : `${lack}, and ${NO_REPORTS}`;
@@ -43,7 +42,7 @@ export function describeHold({ isLate, deadline }: Assessment, cause: string): s
 export function appendFigures(
   reason: string,
   { version, share }: Assessment,
-  { canary, baseline }: Sides<TrafficCounts>,
+  { canary, baseline }: Record<'canary' | 'baseline', TrafficCounts>,
 ): string {
   return `${reason}: at ${share} %, ${version} had ${describeCounts(canary)}, and the others ${describeCounts(baseline)}`;
 }
@@ -68,8 +67,11 @@ function askForInstances({ version, capacity }: Assessment, load: number, share:
   return `${version} needs ${needed} instances for ${share} % of the calls, and has ${capacity.warm}`;
 }
 
-function describeInconclusive({ inconclusive }: Assessment): string {
-  if (inconclusive && isSuspicious(inconclusive)) return inconclusive.describe();
+const describe = (comparison: Comparison | undefined): string =>
+  comparison ? describeComparison(comparison) : '';
+
+function describeInconclusive({ inconclusive, isSuspicious }: Assessment): string {
+  if (isSuspicious) return describe(inconclusive);
   return `${inconclusive?.operation ?? 'the service'} needs more calls`;
 }
 

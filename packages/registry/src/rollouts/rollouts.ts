@@ -1,11 +1,12 @@
-/** Runs rollouts. Every server analyses the reports of its own callers, and the elected server asks all servers and decides. */
-import { groupBy, type Steps, sleep } from '@muster/base';
+/** Runs rollouts. Every server observes the reports of its own callers, and the elected server asks all servers and decides. */
+import { onAbort, sleep } from '@muster/base';
 import { type Instance, KvError, type Rollout, type RolloutPatch, type RolloutStart } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { decodeInstance, FieldError, type ServiceId, serviceSpan } from '@muster/services';
 import { SCAN_LIMITS, type StoreContext, scan } from '@muster/store-access';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { Session } from '../election/session.ts';
+import type { Inquiry } from '../evidence/inquiry.ts';
 import type { RoutingTable } from '../routing/routing-table.ts';
 import {
   explainRulesDenial,
@@ -16,12 +17,10 @@ import {
 } from '../routing/rules.ts';
 import type { RulesDocument } from '../routing/rules-document.ts';
 import type { Precondition } from '../store/conditions.ts';
-import { identify, type PeerQueries } from '../store/peer-queries.ts';
-import type { Report, TrafficTable } from '../traffic/traffic-table.ts';
-import { Analysis, type Findings } from './analysis.ts';
+import { toQuestion } from './assessment.ts';
 import { measureCapacity } from './capacity.ts';
 import { planNextStep, planShare, planStart, planUnpin } from './plan.ts';
-import { decide } from './verdict.ts';
+import { decide, type Verdict } from './verdict.ts';
 
 const EVALUATE_EVERY_MS = 1000;
 /** Only every so many rounds read all instances of a service. */
@@ -31,62 +30,47 @@ const STATE_WORDS = { promoted: 'promoted', 'rolled-back': 'rolled back' } as co
 /** Rollouts ignore remote instances, because another cluster has rollouts of its own. */
 const isLocal = ({ cluster }: Instance) => cluster === undefined;
 
-/** Identifies one step of a service's rollout by the time at which the step began. */
-type StepId = ServiceId & Pick<Rollout, 'changedAt'>;
-
 type RolloutHost = {
   readonly context: StoreContext;
   readonly session: Session;
   readonly catalog: Catalog;
   readonly table: RoutingTable;
   readonly rules: RulesStore;
-  readonly traffic: TrafficTable;
-  readonly peerQueries: PeerQueries;
+  readonly inquiry: Inquiry;
 };
 
 export class Rollouts {
   readonly #host: RolloutHost;
-  readonly #query;
-  /** The analyses of the running rollouts, by `<ns>/<service>`. */
-  #analyses = new Map<string, Analysis>();
   readonly #instances = new WeakMap<Rollout, readonly Instance[]>();
-  #hasPinned = false;
+  /** Whether a rollout is running, or a promoted version is pinned. */
+  #hasWork = false;
   #isDriving = false;
 
   constructor(host: RolloutHost) {
     this.#host = host;
-    this.#query = host.peerQueries.addSingle('rolloutFindings', this.#report.bind(this));
-    host.traffic.listeners.add((report) => this.#take(report));
   }
 
   /** Follows the rollouts until the signal fires, and advances them while this server `isElected`. */
   drive(isElected: () => boolean, signal: AbortSignal): void {
+    onAbort(signal, () => this.#host.inquiry.observations.close());
     this.#host.table.onChange = () => {
       this.#followRules();
       if (!this.#isDriving) void this.#runRounds(isElected, signal);
     };
   }
 
-  /** Keeps an analysis for each running rollout, at that rollout's present step. */
+  /** Observes each running rollout from the first call of its present step on. */
   #followRules(): void {
-    const { table, context } = this.#host;
-    const running = table.listRunningRollouts().map(({ ns, service, rollout }) => {
-      const key = `${ns}/${service}`;
-      const known = this.#analyses.get(key);
-      const analysis =
-        known?.step.startedAt === rollout.startedAt ? known : new Analysis(rollout, context.clock);
-      return [key, analysis.enter(rollout)] as const;
-    });
-    this.#analyses = new Map(running);
-    this.#hasPinned = table.listPinned().length > 0;
+    const { table, inquiry } = this.#host;
+    const running = table.listRunningRollouts();
+    for (const service of running) inquiry.observations.observe(toQuestion(service, service.rollout));
+    this.#hasWork = running.length > 0 || table.listPinned().length > 0;
   }
 
-  /** Runs a round every second, until no rollout is running and no promoted version is pinned. */
+  /** Runs a round every second, while there is work. */
   async #runRounds(isElected: () => boolean, signal: AbortSignal): Promise<void> {
-    const hasWork = () => this.#analyses.size > 0 || this.#hasPinned;
-
     this.#isDriving = true;
-    for (let round = 1; hasWork() && !signal.aborted; round++) {
+    for (let round = 1; this.#hasWork && !signal.aborted; round++) {
       if (isElected()) await this.#runRound(round % SCAN_EVERY_ROUNDS === 0);
       await sleep(this.#host.context.clock, EVALUATE_EVERY_MS, signal);
     }
@@ -114,7 +98,7 @@ export class Rollouts {
     if (rollout.state !== 'running') return { header, result: rollout };
 
     const instances = await this.#listInstances(name, call);
-    const { reason, canary, baseline } = await this.#decide(name, rollout, instances, call);
+    const { reason, canary, baseline } = await this.#decide(name, rollout, instances);
     return { header, result: { ...rollout, reason, canary, baseline } };
   }
 
@@ -172,7 +156,7 @@ export class Rollouts {
     const instances = known ?? (await this.#scanInstances(name));
     this.#instances.set(rollout, instances);
 
-    const verdict = await this.#decide(name, rollout, instances, {});
+    const verdict = await this.#decide(name, rollout, instances);
     if (verdict.action === 'wait') return;
     if (known) return this.#evaluate(name, rollout, true);
 
@@ -212,38 +196,15 @@ export class Rollouts {
     });
   }
 
-  async #decide(
-    { ns, service }: ServiceId,
-    rollout: Rollout,
-    instances: readonly Instance[],
-    call: CallOptions,
-  ) {
-    const step = { ns, service, changedAt: rollout.changedAt };
-    const answers = (await this.#query.ask(step, identify(call))) ?? [];
-    const findings = this.#find(step)?.gather(answers) ?? [];
-    const capacity = measureCapacity(rollout.version, instances, this.#host.context.clock.wallMs());
-    return decide(rollout, findings, capacity);
+  async #decide(name: ServiceId, rollout: Rollout, instances: readonly Instance[]): Promise<Verdict> {
+    const { inquiry, context } = this.#host;
+    const findings = await inquiry.gather(toQuestion(name, rollout));
+    return decide(rollout, findings, measureCapacity(rollout.version, instances, context.clock.wallMs()));
   }
 
   async #listInstances(name: ServiceId, call: CallOptions) {
     const { snapshot } = await this.#host.catalog.read(name, call);
     return snapshot.states.flatMap(({ instances }) => instances.map(({ value }) => value)).filter(isLocal);
-  }
-
-  #take({ ns, caller, rows, user }: Report): void {
-    if (this.#analyses.size === 0) return;
-    for (const [service, own] of groupBy(rows, (row) => row.service))
-      this.#analyses.get(`${ns}/${service}`)?.add(caller, own, user);
-  }
-
-  #find({ ns, service, changedAt }: StepId): Analysis | undefined {
-    const known = this.#analyses.get(`${ns}/${service}`);
-    return known?.step.changedAt === changedAt ? known : undefined;
-  }
-
-  *#report(step: StepId): Steps<Findings | undefined> {
-    yield;
-    return this.#find(step)?.report();
   }
 
   #now(): string {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { createCounters } from '@muster/verdicts';
 import type { Assessment } from './assessment.ts';
 import { applyRules } from './verdict.ts';
 
@@ -29,16 +30,20 @@ const GOOD: Assessment = {
   changed: undefined,
   toAccept: [],
   inconclusive: undefined,
-  ejection: undefined,
+  isSuspicious: false,
   hasReports: true,
   hasEnoughCalls: true,
   untried: undefined,
 };
+const counted = { bad: 1, all: 2, cohorts: [] };
 const comparison = {
   operation: 'GET /',
-  evidence: 1,
-  describe: () => 'details',
-} as Assessment['inconclusive'];
+  samples: [
+    { user: '', caller: '', operation: 'GET /', candidate: createCounters(), control: createCounters() },
+  ],
+  symptom: { count: () => counted, describe: () => 'details' },
+  counted: { candidate: counted, control: counted },
+} as unknown as Assessment['inconclusive'];
 const absent = { kind: 'absent', isCanaryBetter: true, isProven: true } as const;
 
 /** The rules from last to first. Each row adds to the facts of the rows before it, so the table also checks the order. */
@@ -51,15 +56,14 @@ const ROWS: [added: Partial<Assessment>, verdict: RegExp, atDeadline: string][] 
   [{ overtimeSeconds: -2.5 }, /^wait: comparing for 3 s more/, 'wait'],
   [{ hasEnoughCalls: false }, /^wait: .*too few calls.*needed.$/, 'roll back'],
   [{ hasReports: false }, /^wait: .*no caller has reported/, 'roll back'],
-  [{ ejection: 'b is ejected' }, /^wait: waiting, because b is ejected/, 'roll back'],
-  [{ slow: comparison, percentBefore: 100 }, /^roll back: v2 is slower: details/, 'roll back'],
-  [{ load: 2 }, /^wait: .*needs 4 instances for 25 %.*: details/, 'roll back'],
+  [{ slow: comparison, percentBefore: 100 }, /^roll back: v2 is slower: GET . details/, 'roll back'],
+  [{ load: 2 }, /^wait: .*needs 4 instances for 25 %.*: GET . details/, 'roll back'],
   [{ percentBefore: 10 }, /^repeat: the step begins again/, 'repeat'],
   [{ capacity: { ...capacity, newestUptimeSeconds: 9 } }, /^wait: .*callers are spreading/, 'repeat'],
   [{ capacity: { ...capacity, warm: 0 } }, /^wait: .*no instance of v2 is serving/, 'roll back'],
   [{ capacity: { ...capacity, warm: 0, warming: 1 } }, /^wait: .*warming up/, 'roll back'],
-  [{ changed: comparison }, /^roll back: v2 answers differently: details/, 'roll back'],
-  [{ failing: comparison }, /^roll back: v2 fails more often: details/, 'roll back'],
+  [{ changed: comparison }, /^roll back: v2 answers differently: GET . details/, 'roll back'],
+  [{ failing: comparison }, /^roll back: v2 fails more often: GET . details/, 'roll back'],
   [{ baselineFault: { ...absent, isCanaryBetter: false } }, /^wait: .*v2 does no better/, 'roll back'],
   [{ baselineFault: absent }, /^wait: .*no instance of another version.*may be the repair/, 'advance'],
   [{ capacity, every: 10, overtimeSeconds: 0 }, /^advance: v2 is better/, 'advance'],

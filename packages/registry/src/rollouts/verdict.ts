@@ -1,13 +1,12 @@
 /** Decides the next step of a rollout from the findings of all servers. */
 import type { Rollout, TrafficCounts } from '@muster/contract';
-import { Counters } from '../traffic/counters.ts';
-import type { Findings } from './analysis.ts';
+import { OVERLOAD } from '@muster/verdicts';
+import type { Findings } from '../evidence/question.ts';
+import { Counters, type Counts } from '../traffic/counters.ts';
 import { type Assessment, assess } from './assessment.ts';
 import type { Capacity } from './capacity.ts';
 import { adviseAccepting, appendFigures, describeHold, REASONS } from './reasons.ts';
 
-/** The new version's instances may be slow because of their load if each has this many times the calls of an old one. */
-const OVERLOAD = 1.2;
 /** No new instance is to get more calls than an old one would have without the rollout. The fraction allows for rounding errors. */
 const NEXT_LOAD_MAX = 1 + 1e-8;
 /** Callers avoid an instance that was slow until its latency has decayed, and that takes up to this long. */
@@ -61,7 +60,6 @@ const RULES: readonly Rule[] = [
   { name: 'slower', action: 'roll back', applies: ({ slow }) => Boolean(slow) },
 
   // A step needs calls on both sides, and its time.
-  { name: 'ejected', action: 'hold', applies: ({ ejection }) => Boolean(ejection) },
   { name: 'tooFewCalls', action: 'hold', applies: ({ hasEnoughCalls }) => !hasEnoughCalls },
   { name: 'tooEarly', action: 'wait', applies: ({ overtimeSeconds }) => overtimeSeconds < 0 },
 
@@ -94,11 +92,12 @@ function isRebalancing({ slow, capacity, percentBefore, isLate }: Assessment): b
   return Boolean(slow) && wereInstancesAdded && capacity.newestUptimeSeconds < REBALANCING_SECONDS && !isLate;
 }
 
-export function decide(rollout: Rollout, findings: readonly Findings[], capacity: Capacity): Verdict {
+export function decide(rollout: Rollout, findings: Findings, capacity: Capacity): Verdict {
   const step = assess(rollout, findings, capacity);
   const { action, reason } = applyRules(step);
 
-  const counts = { canary: summarize(findings, 'canary'), baseline: summarize(findings, 'baseline') };
+  const { candidate, control } = findings.calls.totals;
+  const counts = { canary: summarize(candidate), baseline: summarize(control) };
   const advice = action === 'roll back' ? adviseAccepting(step) : '';
   return {
     action,
@@ -116,6 +115,4 @@ export function applyRules(step: Assessment): Pick<Verdict, 'action' | 'reason'>
   return { action: step.isLate ? 'roll back' : 'wait', reason: describeHold(step, reason) };
 }
 
-function summarize(findings: readonly Findings[], side: 'canary' | 'baseline'): TrafficCounts {
-  return findings.reduce((total, finding) => total.add(finding[side]), new Counters()).summarize();
-}
+const summarize = (counts: Counts): TrafficCounts => new Counters().add(counts).summarize();

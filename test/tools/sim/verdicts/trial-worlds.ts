@@ -1,6 +1,6 @@
 /** Draws the service, the noise and the change of one trial. The callers and their noise are those of the canaries' simulator. */
 import { Prng } from '@muster/base';
-import { drawWorld, type Fault, type Operation, type World } from '../rollouts/world.ts';
+import { drawWorld, type Fault, type Operation, type World } from './canary-worlds.ts';
 
 /** The change begins after this much traffic. */
 export const CHANGE_AT_MS = 20_000;
@@ -36,8 +36,10 @@ export type TrialWorld = Pick<World, 'callers' | 'utilization'> & {
   readonly pauseEveryMs?: number | undefined;
   /** The callers double their calls in some seconds. */
   readonly hasBursts?: boolean;
-  /** The callers know nothing of trials, as those of earlier releases. */
-  readonly hasOldCallers?: boolean;
+  /** The callers go through a load balancer and report nothing, so the instances count their own answers. */
+  readonly hasOutsiders?: boolean;
+  /** The callers are told of no trial, as those that report once and leave. */
+  readonly hasUntoldCallers?: boolean;
   /** What the old value and the new value do to an instance's calls. */
   readonly before?: Defect;
   readonly after?: Defect;

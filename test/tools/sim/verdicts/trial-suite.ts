@@ -1,7 +1,7 @@
 /** What trials of configurations must decide in random worlds. The system tier runs a few, and the stress tier thousands. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { simulateTrial, TrialSimulation } from './run.ts';
+import { simulateTrial, TrialSimulation } from './trial.ts';
 import {
   addCanary,
   BAD_CHANGES,
@@ -11,7 +11,7 @@ import {
   drawCalmWorld,
   drawNoisyWorld,
   type TrialWorld,
-} from './world.ts';
+} from './trial-worlds.ts';
 
 const FAILS: Defect = { fault: 500, part: 1 };
 
@@ -21,7 +21,7 @@ const findMedian = (values: number[]) => values.sort((a, b) => a - b)[values.len
 function simulate(count: number, draw: (seed: number) => TrialWorld) {
   const runs = Array.from({ length: count }, (_, at) => simulateTrial(draw(at + 1), at + 1));
   return {
-    harmed: runs.filter(({ verdict }) => verdict === 'harm'),
+    harmed: runs.filter(({ verdict }) => verdict !== 'fine'),
     passed: runs.filter(({ verdict }) => verdict === 'fine'),
   };
 }
@@ -43,7 +43,7 @@ export function testHarmlessChanges(count: number): void {
     test(`a harmless change is promoted although ${name}`, () => {
       const runs = seeds.map((seed) => simulateTrial(drawNoisyWorld(seed), seed));
       assertFew(
-        runs.filter(({ verdict }) => verdict === 'harm'),
+        runs.filter(({ verdict }) => verdict !== 'fine'),
         0,
       );
     });
@@ -127,12 +127,12 @@ export function testSpecialCases(count: number): void {
       { ...addCanary(busy, { ...FAILS, part: 0.3 }), after: FAILS },
       'harm',
     ],
-    'the change fails, and the callers are of an earlier release': [
-      { ...busy, hasOldCallers: true, after: FAILS },
+    'the change fails, and the callers are told of no trial': [
+      { ...busy, hasUntoldCallers: true, after: FAILS },
       'harm',
     ],
     'it refuses those callers': [
-      { ...busy, hasOldCallers: true, after: { fault: 'refuse', part: 1 } },
+      { ...busy, hasUntoldCallers: true, after: { fault: 'refuse', part: 1 } },
       'harm',
     ],
   };
@@ -160,7 +160,7 @@ export function testSpecialCases(count: number): void {
             'harm',
             `${world.instances.length} instances, attempt ${attempt} after ${pauseMs} ms: ${reason}`,
           );
-          simulation.clock.advance(pauseMs);
+          simulation.traffic.clock.advance(pauseMs);
         }
       }
   });

@@ -1,7 +1,7 @@
 /** Browsers that load a page, keep its cookie, and make further calls. */
 import { Prng } from '@muster/base';
 import { readHeader } from '@muster/calls';
-import { drawWorld, type Fault, type World } from './world.ts';
+import { drawWorld, type Fault, type World } from './canary-worlds.ts';
 
 export type Audience = {
   /** The number of visitors that are on the site at a time. Each call of a visitor may go through another caller. */

@@ -1,9 +1,9 @@
 /** What rollouts must decide in random worlds. The system tier runs a few, and the stress tier 2,000 of each kind. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { simulateRollout } from './run.ts';
+import { simulateRollout } from './canary.ts';
+import { drawChange, drawFailedRepair, drawRepair, drawTradedDefect, drawWorld } from './canary-worlds.ts';
 import { drawVisitedWorld } from './visitors.ts';
-import { drawChange, drawFailedRepair, drawRepair, drawTradedDefect, drawWorld } from './world.ts';
 
 /** A defect in an operation with fewer calls, to all versions together, may pass. */
 const CALLS_MIN = 200;

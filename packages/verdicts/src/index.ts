@@ -1,0 +1,16 @@
+export { Collector, countCalls, type Evidence, mergeEvidence, type Sample } from './collector.ts';
+export { type Comparison, describeComparison } from './comparison.ts';
+export {
+  addCounters,
+  addSides,
+  type CallCounters,
+  computeFailureRate,
+  createCounters,
+  type Side,
+  type Sides,
+  sum,
+  toCounters,
+} from './counters.ts';
+export { type Period, summarizePast } from './past.ts';
+export { isControlBroken, MOST, OVERLOAD, STANDARDS } from './rules.ts';
+export { evaluate, type Verdict } from './verdict.ts';

@@ -1,0 +1,78 @@
+/** Gives the verdict on a candidate's calls. */
+import { groupBy } from '@muster/base';
+import { countCalls, type Evidence, type Sample } from './collector.ts';
+import { type Comparison, compareAll } from './comparison.ts';
+import { addSides } from './counters.ts';
+import { pairWithPast } from './past.ts';
+import { type Context, RULES, type Standard, SUSPICIOUS, scaleBadCalls } from './rules.ts';
+import { boundExcess, weighEvidence } from './statistics.ts';
+
+/** With fewer calls, the peers are no control. */
+const PEER_CALLS_MIN = 5;
+/** A candidate is cleared once it is shown to spoil less than `MARGIN` of each operation that has had `FREQUENT` calls. */
+const MARGIN = 0.1;
+const FREQUENT = 200;
+
+export type Case = {
+  /** The calls to the candidate and to its peers. */
+  readonly evidence: Evidence;
+  /** The calls to the candidate's instances before they changed, on the side `control`. A new version has none. */
+  readonly past?: readonly Sample[];
+  readonly standard: Standard;
+  /** The calls of one of the candidate's instances, as a multiple of those of a peer. Default: 1. */
+  readonly load?: number;
+  /** No further calls can be awaited, so the comparisons no longer share the chance of a false verdict. */
+  readonly isLate: boolean;
+};
+
+export type Verdict = {
+  /** What the candidate was compared with. */
+  readonly control: Context['control'];
+  /** The comparisons that prove the candidate worse. */
+  readonly proven: readonly Comparison[];
+  /** A comparison that is suspicious at least. */
+  readonly suspicious: Comparison | undefined;
+  /** A comparison that needs more calls to rule out a defect in a tenth of them. */
+  readonly uncleared: Comparison | undefined;
+};
+
+export function evaluate({ evidence, past = [], standard, load = 1, isLate }: Case): Verdict {
+  const hasPeers = past.length === 0 || countCalls(evidence.samples, 'control') >= PEER_CALLS_MIN;
+  const withPast = past.length > 0 ? pairWithPast(evidence.samples, past) : undefined;
+  const context: Context = {
+    standard,
+    intervals: evidence.intervals,
+    control: hasPeers ? 'peers' : 'past',
+    beforeAndAfter: hasPeers && withPast ? addSides(withPast) : undefined,
+    load,
+  };
+
+  const operations = listOperations(hasPeers ? evidence.samples : (withPast as Sample[]));
+  const comparisons = compareAll(operations).map((comparison) => discount(comparison, context));
+  const differences = comparisons.filter((found) => !RULES.some((rule) => rule.excuses?.(found, context)));
+  const suspicious = differences.filter(({ table }) => weighEvidence(table) >= SUSPICIOUS);
+
+  const faults = comparisons.filter(({ symptom }) => symptom.aspect !== 'answer');
+  const needed = (isLate ? 1 : faults.length) / standard.alpha;
+  const frequent = faults.filter(({ hasAllCallers, calls }) => hasAllCallers && calls >= FREQUENT);
+  return {
+    control: context.control,
+    proven: suspicious.filter((found) => weighProof(found, context) >= needed),
+    suspicious: suspicious[0],
+    uncleared: [...suspicious, ...frequent].find(({ table }) => boundExcess(table) >= MARGIN),
+  };
+}
+
+function listOperations(samples: readonly Sample[]): Sample[][] {
+  const operations = [...groupBy(samples, ({ operation }) => operation).values()];
+  return operations.filter((operation) => !RULES.some((rule) => rule.omits?.(operation)));
+}
+
+function discount(comparison: Comparison, context: Context): Comparison {
+  return RULES.reduce((found, rule) => rule.discounts?.(found, context) ?? found, comparison);
+}
+
+function weighProof(comparison: Comparison, context: Context): number {
+  const part = RULES.reduce((product, rule) => product * (rule.proves?.(comparison, context) ?? 1), 1);
+  return weighEvidence(scaleBadCalls(comparison, part).table);
+}
