@@ -1,5 +1,7 @@
 /** A change succeeds only if it has reached the user's goal, in the commands, in the SDK and in REST alike. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
 import { type TestContext, test } from 'node:test';
 import type { ConfigRollout } from '@muster/contract';
 import { type Client, connect, type MusterError } from '@muster/sdk';
@@ -88,5 +90,40 @@ test('the outcome of a change', { concurrency: true }, async (t) => {
     );
   });
 
-  await Promise.all([hidden, sdk, demand]);
+  const drained = t.test(
+    'a value that fails calls is not promoted because its instance was drained',
+    async (t) => {
+      await set('items', { status: 200 });
+      const takers: string[] = [];
+      for (const id of ['a', 'b', 'c']) {
+        const client = open(t);
+        const config = await client.config<{ status: number }>('items');
+        // The first instance on trial drains, and shows no fault in the calls that are still on their way.
+        const findStatus = () => (id === takers[0] ? 200 : config.value.status);
+        const server = createServer((_, response) => response.writeHead(findStatus()).end('data'));
+        await once(server.listen(0, '127.0.0.1'), 'listening');
+        t.after(() => server.close().closeAllConnections());
+
+        const registration = await client.services.register({ name: 'items', id, server, shutdown: false });
+        config.on('change', ({ value }) => {
+          if (value.status === 500 && takers.push(id) === 1) void registration.drain();
+        });
+      }
+      await awaitReaders('items', 3);
+
+      const caller = open(t);
+      const call = async () => (await caller.fetch('http://items.muster/')).text();
+      await call();
+      const calling = setInterval(() => void call().catch(() => {}), 50);
+      t.after(() => clearInterval(calling));
+
+      await assert.rejects(set('items', { status: 500 }), {
+        code: 'CONFIG_REFUSED',
+        message: /rolled back: items/,
+      });
+      assert.equal(takers.length, 2);
+    },
+  );
+
+  await Promise.all([hidden, sdk, demand, drained]);
 });

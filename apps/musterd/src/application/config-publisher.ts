@@ -14,7 +14,7 @@ import {
 } from '@muster/contract';
 import type { Client, MusterError } from '@muster/sdk';
 import { configs, send } from '@muster/sdk/admin';
-import { awaitChange, createFollower, isOutage } from '@muster/sdk/config-change';
+import { awaitChange, isOutage, toPoll } from '@muster/sdk/config-change';
 import { foregroundClock, nodeClock } from '@muster/sdk/node-clock';
 import type { Say, ServiceSpec } from '@muster/supervisor';
 import type { Application } from './application.ts';
@@ -178,7 +178,9 @@ export class ConfigPublisher {
     if (!first.done) this.#say(`${this.#folder}/ is being applied: ${subject}`);
 
     try {
-      const last = await awaitChange(first, createFollower(await this.#connect(), nodeClock));
+      const muster = await this.#connect();
+      const poll = toPoll((request, options) => send(muster, request, options));
+      const last = await awaitChange(first, { poll, clock: nodeClock });
       const isInPlace = last.state === 'promoted' || last.state === 'unchanged';
       if (isInPlace && this.#latest === first) this.#pending.clear();
       if (last.state === 'unchanged' || last.state === 'replaced') return;

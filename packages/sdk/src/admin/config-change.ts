@@ -1,21 +1,44 @@
 /** Follows a change of a configuration to its end, for `send`, for the commands and for `musterd up`. */
-import { sleep } from '@muster/base';
-import type { ConfigChangedLayer, ConfigRollout } from '@muster/contract';
+import { type Clock, sleep } from '@muster/base';
+import {
+  type ConfigChangedLayer,
+  type ConfigRollout,
+  describeRolloutFailure,
+  toRolloutExitStatus,
+} from '@muster/contract';
 import { abortedError, MusterError } from '../core/errors.ts';
+import { CALL_TIMEOUT_MS } from '../core/limits.ts';
+import type { CallOptions } from '../transport/rest-client.ts';
 import { readRollout } from './config-requests.ts';
-import type { Follower } from './request.ts';
-
-export { createFollower } from './request.ts';
+import type { ApiRequest, ApiResponse } from './request.ts';
 
 /** A member that hangs is left this long after the timeout of a request. */
 const WAIT_MS = 5000;
 const RETRY_MS = 500;
 const OUTAGE_MAX_MS = 120_000;
 
-export type ChangeFollower = Follower & {
+/** What it takes to follow a change. */
+type ChangeFollower = {
+  /** Sends a request once. The server may hold it for `waitMs`. */
+  poll(request: ApiRequest<ConfigRollout>, waitMs: number): Promise<ApiResponse<ConfigRollout>>;
+  /** The clock for pauses. */
+  readonly clock: Clock;
+  /** Ends the following. */
+  readonly signal?: AbortSignal | undefined;
   /** Is told the first error of each outage. */
   onOutage?(error: unknown): void;
 };
+
+/** Is `send`, for one client. */
+type Send = (
+  request: ApiRequest<ConfigRollout>,
+  options: CallOptions & { readonly retry: false },
+) => Promise<ApiResponse<ConfigRollout>>;
+
+export function toPoll(send: Send, signal?: AbortSignal): ChangeFollower['poll'] {
+  return (request, waitMs) =>
+    send(request, { ...(signal && { signal }), timeout: CALL_TIMEOUT_MS + waitMs, retry: false });
+}
 
 /** Only a call that has itself rolled a change back gets that state as its first answer. That end is then its success. */
 export const findGoal = ({ state }: ConfigRollout): 'rolled-back' | undefined =>
@@ -58,6 +81,16 @@ export async function awaitChange(first: ConfigRollout, follower: ChangeFollower
   let last = first;
   for await (const rollout of pollChange(first, follower)) last = rollout;
   return last;
+}
+
+/** Throws where the command would exit with another status than 0. */
+export function requireSuccess(rollout: ConfigRollout, goal: 'rolled-back' | undefined): void {
+  const exitStatus = toRolloutExitStatus(rollout, goal);
+  if (exitStatus === 0) return;
+
+  const refusal =
+    exitStatus === 6 ? { code: 'CONFIG_REFUSED', status: 422 } : { code: 'CONFIG_UNCONFIRMED', status: 409 };
+  throw MusterError.fromProblem({ ...refusal, detail: describeRolloutFailure(rollout, goal), rollout });
 }
 
 /** Returns whether a request that has failed so may succeed later. */

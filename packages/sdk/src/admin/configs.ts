@@ -9,11 +9,8 @@ import type {
   ConfigReaderList,
   ConfigRollout,
 } from '@muster/contract';
-import { describeRolloutFailure, toRolloutExitStatus } from '@muster/contract';
 import { type Duration, durationMs } from '../core/duration.ts';
-import { MusterError } from '../core/errors.ts';
 import { CONFIG_OFFER_TIMEOUT_MS } from '../core/limits.ts';
-import { awaitChange, type ChangeFollower, findGoal } from './config-change.ts';
 import { type Layer, locate, type Poll, poll, readRollout, toConditions } from './config-requests.ts';
 import type { ApiRequest } from './request.ts';
 
@@ -52,7 +49,7 @@ type ChangeOptions = {
   readonly steps?: readonly number[] | undefined;
   /** How long each step lasts, such as `1m`. Default: 10 s. */
   readonly every?: string | undefined;
-  /** The change is promoted only if its trial has seen this many calls. With 0, even a busy service without metrics holds nothing. Default: none. */
+  /** The number of calls that the trial must see, or the change is rolled back. With 0, even a busy service without metrics holds nothing. Default: none. */
   readonly minCalls?: number | undefined;
   /** Changes nothing, and says what readers would get. Default: false. */
   readonly dryRun?: boolean | undefined;
@@ -92,27 +89,13 @@ function change(request: ApiRequest, options: ChangeOptions & Conditions): ApiRe
     query: { ...request.query, note, by, now, force, steps: steps?.map(String), every, minCalls, dryRun },
     headers: { ...toConditions(ifMatch, ifNoneMatch), ...(wait !== 'offer' && { prefer }) },
     timeout: CONFIG_OFFER_TIMEOUT_MS + waitMs,
-    ...(wait === undefined && { conclude: followToEnd }),
-    ...(waitMs > 0 && { conclude: async (rollout) => requireSuccess(rollout, findGoal(rollout)) }),
+    ...(wait === undefined && { outcome: 'follow' }),
+    ...(waitMs > 0 && { outcome: 'check' }),
   };
 }
 
 const toWaitMs = (wait: Patience['wait']): number =>
   wait === undefined || wait === 'offer' ? 0 : durationMs(wait, 'wait');
-
-async function followToEnd(first: ConfigRollout, follower: ChangeFollower): Promise<ConfigRollout> {
-  return requireSuccess(await awaitChange(first, follower), findGoal(first));
-}
-
-/** Throws where the command would exit with another status than 0. */
-function requireSuccess(rollout: ConfigRollout, goal: 'rolled-back' | undefined): ConfigRollout {
-  const exitStatus = toRolloutExitStatus(rollout, goal);
-  if (exitStatus === 0) return rollout;
-
-  const refusal =
-    exitStatus === 6 ? { code: 'CONFIG_REFUSED', status: 422 } : { code: 'CONFIG_UNCONFIRMED', status: 409 };
-  throw MusterError.fromProblem({ ...refusal, detail: describeRolloutFailure(rollout, goal), rollout });
-}
 
 /**
  * Reads and changes shared configuration. `send` waits for the end of a change, and resolves only if every reader has it. It rejects
@@ -198,7 +181,7 @@ export const configs = {
     } = {},
   ): ApiRequest<ConfigRollout> {
     const request = { method: 'PATCH', ...locate(layer, '/rollout', { id }), body: { state } } as const;
-    return options.wait === 0 ? request : { ...request, conclude: followToEnd };
+    return options.wait === 0 ? request : { ...request, outcome: 'follow' };
   },
 
   /** Returns to `version`. Without one, it ends a change under way, or else returns to the promoted version before the current one. */

@@ -1,14 +1,15 @@
 /** A request as data, and the one function that sends it. */
 import { type Clock, onAbort, utf8Text } from '@muster/base';
+import type { ConfigRollout } from '@muster/contract';
 import type { Client } from '../client.ts';
 import { durationMs } from '../core/duration.ts';
 import { MusterError } from '../core/errors.ts';
-import { CALL_TIMEOUT_MS } from '../core/limits.ts';
 import { checkOptions, omitUndefined } from '../core/options.ts';
 import { explainUnknownPath, type FieldNeeds, omitUnknownFields } from '../transport/optional-fields.ts';
 import { CALL_OPTIONS, type CallOptions, parseJsonBody } from '../transport/rest-client.ts';
 import type { HttpRequest, HttpResponse } from '../transport/transport.ts';
 import { SOCKET_CONTEXTS } from '../watch/socket-context.ts';
+import { awaitChange, findGoal, requireSuccess, toPoll } from './config-change.ts';
 
 /** Parameters that are `undefined` are left out, and a list repeats its parameter. */
 export type Query = Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
@@ -33,20 +34,13 @@ export type ApiRequest<T = unknown> = {
   readonly isLongPoll?: boolean;
   /** Says which fields are left out if an older server does not offer them. By default that server's refusal stands. */
   readonly needs?: FieldNeeds;
-  /** Waits for the end of what the request has begun, and gives the final body. By default the response is the end. */
-  conclude?(first: T, follower: Follower): Promise<T>;
+  /**
+   * The response is a change of a configuration, and `send` rejects unless every reader has it. With `follow` it first waits for the
+   * change's end. By default the response is returned as it is.
+   */
+  readonly outcome?: 'check' | 'follow';
   /** Only carries the type. It is never set, and has no default. */
   readonly returns?: T;
-};
-
-/** What it takes to follow something that a request has begun. */
-export type Follower = {
-  /** Sends a request once. The server may hold it for `waitMs`. */
-  poll<T>(request: ApiRequest<T>, waitMs: number): Promise<ApiResponse<T>>;
-  /** The clock for pauses. */
-  readonly clock: Clock;
-  /** Ends the following. Default: none. */
-  readonly signal?: AbortSignal | undefined;
 };
 
 /** `body` is parsed if it is JSON, is `undefined` if it is empty, and is otherwise text. */
@@ -111,20 +105,15 @@ export async function send<T>(
     .call(spec, { ...(timeout && { timeout }), ...omitUndefined(options) })
     .catch(explainUnknownPath);
   const first = { status: response.status, header: response.header, body: readBody(request, response) as T };
-  const { conclude } = request;
-  if (!conclude) return first;
+  if (!request.outcome) return first;
 
+  const rollout = first.body as ConfigRollout;
   const leftMs = toTimeoutMs(options.timeout) - (clock.nowMs() - startMs);
-  const body = await limit(clock, leftMs, options.signal, (signal) =>
-    conclude(first.body, createFollower(client, clock, signal)),
-  );
-  return { ...first, status: 200, body };
-}
-
-export function createFollower(client: Pick<Client, 'kv'>, clock: Clock, signal?: AbortSignal): Follower {
-  const poll: Follower['poll'] = (request, waitMs) =>
-    send(client, request, { ...(signal && { signal }), timeout: CALL_TIMEOUT_MS + waitMs, retry: false });
-  return { poll, clock, signal };
+  const follow = (signal: AbortSignal) =>
+    awaitChange(rollout, { poll: toPoll((...args) => send(client, ...args), signal), clock, signal });
+  const last = request.outcome === 'follow' ? await limit(clock, leftMs, options.signal, follow) : rollout;
+  requireSuccess(last, findGoal(rollout));
+  return { ...first, status: 200, body: last as T };
 }
 
 function toTimeoutMs(timeout: CallOptions['timeout'] = Number.POSITIVE_INFINITY): number {
