@@ -65,6 +65,8 @@ export type ReportRow = {
   readonly served?: boolean;
   /** In a row with `served`, callers may have reported the same calls, so the traffic figures leave the row out. */
   readonly overlaps?: boolean;
+  /** In a row with `served` and no calls, the instance is busy during this `trial`, and cannot count its answers. */
+  readonly uncounted?: boolean;
   readonly calls: number;
   readonly errors: number;
   /** The number of calls with each `CallStatus`. */

@@ -28,6 +28,8 @@ export type TrialVerdict = {
   readonly calls: number;
   /** How many of those calls were errors. */
   readonly errors: number;
+  /** An instance has reported that it is busy, and cannot count its answers. */
+  readonly isUncounted?: true;
   /** Says why in words, without the service's name and without any value of the configuration. */
   readonly reason: string;
 };

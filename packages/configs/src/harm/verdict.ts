@@ -50,7 +50,8 @@ export function decide(trial: ServiceTrial, facts: TrialFacts): TrialVerdict {
   const { totals } = chooseFullest(facts.findings);
   const { calls, errors } = totals.candidate;
   const [verdict, reason] = findVerdict(trial, facts);
-  return { verdict, reason, calls, errors: Math.min(errors, calls) };
+  const { isUncounted } = facts.findings;
+  return { verdict, reason, calls, errors: Math.min(errors, calls), ...(isUncounted && { isUncounted }) };
 }
 
 /** Callers and instances may see the same calls, so the source that has seen more stands for both. */

@@ -68,10 +68,11 @@ export function findBlindOffer(
 
 /** Ends a trial that has seen no call in a service, although that service gets requests. */
 export function findBlindTrial(situation: Situation): Ending | undefined {
-  const { progress, cohorts } = situation;
+  const { progress, cohorts, verdicts } = situation;
   if (acceptsBlindTrial(progress)) return undefined;
 
   const isBusy = (group: TrialGroup): boolean =>
+    verdicts.get(toGroupKey(group))?.isUncounted ??
     [...(cohorts.get(toGroupKey(group))?.instances.values() ?? [])].some(hasUncounted);
   const blind = addUpSteps(situation).filter((group) => group.calls === 0 && isBusy(group));
   return blind.length > 0 ? hold(progress, reasons.describeBlindness(blind)) : undefined;

@@ -40,6 +40,7 @@ export class Observation {
   #onTrial: ReadonlySet<string | undefined> = new Set();
   #phase: ReturnType<typeof createPhase>;
   #calledAtMs: number;
+  #isUncounted = false;
 
   constructor(question: Question, clock: Pick<Clock, 'nowMs' | 'wallMs'>, past?: TrialPast) {
     this.question = question;
@@ -74,6 +75,7 @@ export class Observation {
     const { candidate } = this.question;
     const wallMs = this.#clock.wallMs();
     for (const row of rows) {
+      if (row.served && row.uncounted) this.#isUncounted = true;
       // Another cluster has rollouts of its own.
       if (row.remote || this.past?.take(row)) continue;
 
@@ -124,6 +126,7 @@ export class Observation {
       elapsedMs: nowMs - beganMs,
       quietMs: nowMs - this.#calledAtMs,
       called: { candidate: [...called.candidate], control: [...called.control] },
+      isUncounted: this.#isUncounted,
     };
   }
 

@@ -58,6 +58,8 @@ export type Findings = Readonly<Record<SourceName, Source>> & {
   readonly quietMs: number;
   /** Some of the instances that have had calls in the present phase. */
   readonly called: Sides<readonly string[]>;
+  /** An instance has reported that it is busy, and cannot count its answers. */
+  readonly isUncounted?: boolean;
 };
 
 export const namePhase = ({ step, candidate }: Question): string =>
@@ -73,6 +75,7 @@ export function mergeFindings(all: readonly Findings[]): Findings {
     elapsedMs: Math.max(...all.map(({ elapsedMs }) => elapsedMs)),
     quietMs: Math.min(...all.map(({ quietMs }) => quietMs)),
     called: { candidate: listCalled('candidate'), control: listCalled('control') },
+    isUncounted: all.some(({ isUncounted }) => isUncounted),
   };
 }
 

@@ -240,6 +240,19 @@ test('a program without a counter is found busy at the offer, with one call a se
     }
 });
 
+test('a busy program that is its own reader is reported as uncounted, once for each trial', async () => {
+  const scene = new Scene();
+  scene.sampler.setTrial(TRIAL);
+  await scene.pass(5000);
+  assert.equal(scene.rows.length, 0);
+
+  await scene.pass(5000, () => scene.request());
+  assert.deepEqual(
+    scene.rows.map(({ trial, uncounted }) => [trial, uncounted]),
+    [[7, true]],
+  );
+});
+
 test("the supervisor's checks, a load balancer's and idle connections are no business", async () => {
   const checked = new Scene(() => undefined);
   for (let port = 1; port <= 10; port++) checked.request(port);

@@ -56,13 +56,17 @@ export class Sampler implements AnswerSource {
   readonly #looks: Poll<{ readonly sockets: readonly SocketUse[]; readonly look: Span }>;
   #reports: AnswerReports | undefined;
   #trial: OwnTrial | undefined;
-  /** The change that wants to know whether the answers are counted. */
+  /** The change that has asked the replica's reader whether the answers are counted. */
+  #askedBy: string | undefined;
+  /** That change, or else the service's trial, which is told in a row. */
   #question: { readonly change: string; readonly atMs: number; readonly business: Business } | undefined;
   #scrape: (Scrape & { readonly moment: Moment }) | undefined;
   #values: { readonly list: ConfigValues; readonly texts: string; readonly settledAtMs: number } | undefined;
   /** The answers on trial, which wait for the registry to name the trial. */
   #unnamed: ServedCalls = NOTHING_SERVED;
   #rows: readonly AnswerRow[] = [];
+  /** The `since` of the last trial that was told that the answers are not counted. */
+  #toldSince: number | undefined;
 
   constructor(loop: MainLoop, spec: ServiceSpec, observer: Observer, own: OwnRequests) {
     this.#loop = loop;
@@ -81,7 +85,7 @@ export class Sampler implements AnswerSource {
 
   /** Whether an offer should wait, because `isUncounted` may soon turn true, or because the past lacks its latest answers. */
   get isInDoubt(): boolean {
-    const question = this.#question;
+    const question = this.#askedBy === undefined ? undefined : this.#question;
     if (!question || !this.#reports || !this.#isOfferFresh) return false;
     if (this.#scrape?.counters) return this.#scrape.moment.atMs < question.atMs - DEADLINES.evidence.quietMs;
     return question.business.busyAtMs === undefined ? question.business.isInDoubt : this.#isScrapeOwed;
@@ -94,15 +98,13 @@ export class Sampler implements AnswerSource {
 
   /** Names the change that wants to know `isUncounted`, if any does. */
   ask(change: string | undefined): void {
-    if (change === this.#question?.change) return;
-    const atMs = this.#loop.nowMs;
-    const business = new Business(this.#own, this.#startedAtMs, atMs);
-    this.#question = change === undefined ? undefined : { change, atMs, business };
-    this.#loop.wake();
+    this.#askedBy = change;
+    this.#updateQuestion();
   }
 
   setTrial(trial: OwnTrial | undefined): void {
     this.#trial = trial;
+    this.#updateQuestion();
     this.#loop.wake();
   }
 
@@ -120,6 +122,25 @@ export class Sampler implements AnswerSource {
     const isEager = this.#trial !== undefined || this.side === 'trial' || this.#isOfferFresh;
     this.#followCounters(isEager);
     if (isEager) this.#followSockets();
+    if (this.#askedBy === undefined && this.isUncounted) this.#reportUncounted();
+  }
+
+  #updateQuestion(): void {
+    const change = this.#askedBy ?? (this.#trial && `trial ${this.#trial.since}`);
+    if (change === this.#question?.change) return;
+
+    const atMs = this.#loop.nowMs;
+    const business = new Business(this.#own, this.#startedAtMs, atMs);
+    this.#question = change === undefined ? undefined : { change, atMs, business };
+    this.#loop.wake();
+  }
+
+  /** A program that reads its values with the SDK answers for itself, and knows nothing of this. */
+  #reportUncounted(): void {
+    const trial = this.#trial?.since;
+    if (trial === undefined || trial === this.#toldSince) return;
+    this.#toldSince = trial;
+    this.#send([{ trial, operation: 'other', overlaps: true, uncounted: true, calls: 0, errors: 0 }]);
   }
 
   get #isOfferFresh(): boolean {
@@ -226,8 +247,10 @@ export class Sampler implements AnswerSource {
       ...toRows(this.#unnamed, since, true),
     ];
     this.#unnamed = NOTHING_SERVED;
-    if (rows.length === 0) return;
+    if (rows.length > 0) this.#send(rows);
+  }
 
+  #send(rows: readonly AnswerRow[]): void {
     this.#rows = [...this.#rows, ...rows].slice(-ROWS_MAX);
     this.#reports?.flush();
   }
