@@ -38,12 +38,13 @@ const PROGRAMS = {
 } as const;
 
 /** Only the stress tier needs these, and builds them itself. */
-const OLDER_ETCDS = {
+const STRESS_PROGRAMS = {
+  'metered-shop': 'go build -C test/tools/foreign/metrics -buildvcs=false -o "$1" .',
   'etcd-3.5.37': 'test/tools/foreign/etcd-newest.sh 3.5.37 "$1"',
   'etcd-3.6.8': 'test/tools/foreign/etcd-newest.sh 3.6.8 "$1"',
 } as const;
 
-type Name = keyof typeof PROGRAMS | keyof typeof OLDER_ETCDS;
+type Name = keyof typeof PROGRAMS | keyof typeof STRESS_PROGRAMS;
 
 /** A change to these files makes a program out of date. The others have a version in their names. */
 const SOURCES: Partial<Record<Name, readonly string[]>> = {
@@ -52,6 +53,7 @@ const SOURCES: Partial<Record<Name, readonly string[]>> = {
   'proxy-caller': ['test/tools/foreign/proxy-clients/main.go'],
   'proxy-server': ['test/tools/foreign/proxy-servers/main.go'],
   'shop-orders': ['main.go', 'go.mod', 'go.sum'].map((file) => `apps/examples/polyglot-shop/orders/${file}`),
+  'metered-shop': ['main.go', 'go.mod'].map((file) => `test/tools/foreign/metrics/${file}`),
   'traced-service': ['main.go', 'go.mod'].map((file) => `test/tools/foreign/tracers/${file}`),
 };
 
@@ -74,7 +76,7 @@ export async function buildGoProgram(name: Name): Promise<void> {
     throw new Error(`${name} is built with Go: install Go, and try again.`);
   console.log(`Building ${name} with Go...`);
   mkdirSync(CACHE, { recursive: true });
-  const build = { ...PROGRAMS, ...OLDER_ETCDS }[name];
+  const build = { ...PROGRAMS, ...STRESS_PROGRAMS }[name];
   // An interrupted build must not leave a partial program.
   await promisify(execFile)('sh', ['-c', build, 'sh', `${path}.new`], {
     cwd: ROOT,

@@ -73,6 +73,7 @@ class Project {
 const CLIENTS = new Project('test/tools/foreign/java-clients', 'java');
 const PAYMENTS = new Project('apps/examples/polyglot-shop/payments', 'java-payments');
 const TRACERS = new Project('test/tools/foreign/tracers', 'java-tracers');
+const METERED_SHOP = new Project('test/tools/foreign/metrics', 'java-metrics');
 const HTTP2_SERVERS = new Project('test/tools/foreign/http2-servers', 'java-http2-servers');
 
 /** Returns the command that runs a program. If it is not built, this warns and returns `undefined`, or throws in CI. */
@@ -101,4 +102,10 @@ export async function buildJavaTracers(): Promise<{ brave: string[]; openTelemet
 export async function buildJavaHttp2Servers(): Promise<string[]> {
   if (!HTTP2_SERVERS.isBuilt) await HTTP2_SERVERS.build();
   return ['java', ...QUICK_START, '-cp', HTTP2_SERVERS.classPath];
+}
+
+/** Returns the command of a Spring Boot service with Actuator, and builds it if needed. Only the stress tier uses it. */
+export async function buildSpringShop(): Promise<string[]> {
+  if (!METERED_SHOP.isBuilt) await METERED_SHOP.build();
+  return ['java', ...QUICK_START, '-cp', METERED_SHOP.classPath, 'SpringShop'];
 }

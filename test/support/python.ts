@@ -47,6 +47,7 @@ const TOOLS = new VirtualEnvironment('python', [
 ]);
 /** This example pins all of its packages, some at other versions than the tools have. */
 const DJANGO = new VirtualEnvironment('python-django', ['apps/examples/django-notes/requirements.txt']);
+const EXPORTERS = new VirtualEnvironment('python-metrics', ['test/tools/foreign/metrics/requirements.txt']);
 const TRACERS = new VirtualEnvironment('python-tracers', ['test/tools/foreign/tracers/requirements.txt']);
 
 /** Returns the path of a program. If it is not installed, this warns and returns `undefined`, or throws in CI. */
@@ -77,4 +78,10 @@ export async function installPythonPrograms(): Promise<void> {
 export async function installPythonTracers(): Promise<string> {
   await TRACERS.install('Flask and its tracers');
   return join(TRACERS.home, 'bin/python');
+}
+
+/** Returns a Python that has several frameworks with their exporters for Prometheus, and installs it if needed. Only the stress tier uses it. */
+export async function installPythonExporters(): Promise<string> {
+  await EXPORTERS.install('Flask, FastAPI, Django and their exporters');
+  return join(EXPORTERS.home, 'bin/python');
 }
