@@ -3,6 +3,7 @@ export { guardPlainKeys } from './plain-keys/write-guard.ts';
 export { createVersionTag, namesValue, namesVersion } from './readers/etags.ts';
 export type { Follower, FollowRequest } from './readers/follower.ts';
 export type { Departure, Instruction } from './readers/subscription.ts';
+export { TRIAL_LEASE_MS } from './readers/trial-leases.ts';
 export type { WriteOptions } from './store/commands.ts';
 export { type LayerId, listLayers, type Selection, toLayerKey } from './store/layer-id.ts';
 export type { Value } from './store/merged-values.ts';

@@ -267,6 +267,8 @@ export type ConfigFrame = {
   readonly trial?: true;
   /** The value is offered for a trial, or is on trial, and its change wants the answers to say `uncounted`. */
   readonly needsEvidence?: true;
+  /** The server repeats a value on trial, and wants each repetition answered. After this time without one, a reader returns to the promoted value. */
+  readonly ttlMs?: number;
   /** Why the client is to keep its value, or why the newest version is not usable. */
   readonly reason?: string;
   /** The value is that of the last offer, or the one in use. */

@@ -1,10 +1,16 @@
 /** Faults of configurations that their simulator must find: `npm run sim:configs -- --planted ID`. */
 import type { Invariant } from '../sim/configs/world.ts';
 
+const edit = (file: string, find: string, replace: string) => ({
+  file: `packages/configs/src/${file}`,
+  find,
+  replace,
+});
+
 const bug = (id: string, invariant: Invariant, file: string, find: string, replace: string) => ({
   id,
   invariant,
-  edits: [{ file: `packages/configs/src/${file}`, find, replace }],
+  edits: [edit(file, find, replace)],
 });
 
 const DECIDE = 'rollouts/decide.ts';
@@ -16,7 +22,7 @@ export const CONFIG_BUGS = [
     'an-offer-does-not-wait-for-checks',
     'refusal',
     DECIDE,
-    "if (waits.readers.some(({ kind }) => kind === 'slow') && !isOutOfTime(progress, timing)) return true;",
+    "if (waits.readers.some(({ kind }) => kind === 'slow') && !isOutOfTime(timing)) return true;",
     '',
   ),
   bug(
@@ -35,11 +41,35 @@ export const CONFIG_BUGS = [
     "presence !== 'connected';",
   ),
   bug(
+    'a-moment-of-silence-is-a-hang',
+    'blameless',
+    'rollouts/losses.ts',
+    'if (silenceMs >= PATIENCE_MS.silent)',
+    "if (kind === 'silent')",
+  ),
+  {
+    id: 'a-dropped-reader-has-crashed',
+    invariant: 'blameless' as Invariant,
+    edits: [
+      edit('rollouts/losses.ts', "if (progress.state !== 'trial') return census;", 'return census;'),
+      edit('rollouts/losses.ts', 'silenceMs >= lostMs', 'true'),
+    ],
+  },
+  bug('a-lease-lasts-a-minute', 'lease', 'readers/trial-leases.ts', 'ttl: CALLER_RETURN_MS,', 'ttl: 60_000,'),
+  {
+    id: 'servers-ignore-fuses',
+    invariant: 'stopped' as Invariant,
+    edits: [
+      edit('store/fuses.ts', 'if (stored.done) return stored;', 'return stored;'),
+      edit('store/writer.ts', 'return isPromotion && change.hasFuses ?', 'return false ?'),
+    ],
+  },
+  bug(
     'a-silent-member-has-no-readers',
     'confirmed',
     'rollouts/driver.ts',
-    'await this.#assess(change, census);',
-    'await this.#assess(change, { ...census, unknown: [] });',
+    'omitCutOff(change.progress, census)',
+    'omitCutOff(change.progress, { ...census, unknown: [] })',
   ),
   bug(
     'returning-readers-are-overlooked',

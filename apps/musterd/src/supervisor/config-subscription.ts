@@ -2,9 +2,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { type ConfigLayer, type ConfigSelection, DEFAULT_NAMESPACE } from '@muster/contract';
 import {
-  ConfigFeed,
   type ConfigStep,
   type ConfigValue as FeedValue,
+  ReaderFeed,
   SOCKET_CONTEXTS,
   type SocketContext,
 } from '@muster/sdk/config-feed';
@@ -36,7 +36,7 @@ export class SdkConfigSubscription implements ConfigSubscription {
   readonly #progress = setInterval(() => this.#repeatProgress(), PROGRESS_MS).unref();
   /** The latest take and the latest offer, each with its answer. */
   readonly #steps: Partial<Record<'take' | 'offer', { readonly value: Value; answer?: ConfigAnswer }>> = {};
-  #feed: ConfigFeed | undefined;
+  #feed: ReaderFeed | undefined;
   #instanceId: string | undefined;
   /** The last promoted value that was taken. */
   #taken: Value | undefined;
@@ -80,10 +80,11 @@ export class SdkConfigSubscription implements ConfigSubscription {
       await pause(DEADLINES.slowPollMs, undefined, { signal });
     signal.throwIfAborted();
 
-    const { connection } = SOCKET_CONTEXTS.get(this.#agent.registry.muster) as SocketContext;
-    this.#feed = new ConfigFeed(connection, this.#select(), {
+    const { connection, clock } = SOCKET_CONTEXTS.get(this.#agent.registry.muster) as SocketContext;
+    this.#feed = new ReaderFeed(connection, this.#select(), clock, {
       getValue: () => this.#findValueInUse(),
       onStep: (step) => this.#receive(step),
+      onLapse: () => this.#following.onLapse(),
       onFailed: ({ code, message }) => {
         if (code !== 'CLOSED') this.#following.onRefusal(message);
       },

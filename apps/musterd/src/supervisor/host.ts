@@ -129,6 +129,14 @@ class SdkRegistry implements Registry {
     return this.#accesses.get(spec)?.agent.isRegistryReachable() ?? false;
   }
 
+  /** A registry grants a lease only if it has a leader and room. */
+  async takesInstances(spec: ServiceSpec): Promise<boolean> {
+    const { leases } = this.#accesses.get(spec)?.agent.registry.muster ?? {};
+    const lease = await leases?.grant('10s', { timeout: DEADLINES.config.registryMs }).catch(() => undefined);
+    void lease?.revoke().catch(() => {});
+    return lease !== undefined;
+  }
+
   createListing(spec: ServiceSpec, id: string): Listing {
     return createListing(this.#accesses.get(spec), spec, id);
   }

@@ -11,6 +11,8 @@ export type CensusQuestion = {
   readonly layers: readonly LayerId[];
   /** The id of the change about which the readers' answers are wanted. */
   readonly rollout?: string | undefined;
+  /** The question comes from the server that watches that change, and renews the lease of its trial. */
+  readonly isWatching?: boolean | undefined;
   /** Each server answers as of this revision or a later one. */
   readonly revision: number;
 };
@@ -54,6 +56,7 @@ export type Standing = Omit<ReaderRow, 'id' | 'instances' | 'address' | 'login'>
 export type Report = {
   readonly groups: readonly (readonly [Standing, readonly Identity[]])[];
   readonly isReconnecting: boolean;
+  readonly isUnwatched?: boolean;
 };
 
 /** Lists the readers of a report that read one of the layers. */
@@ -88,7 +91,9 @@ export function mergeRows(rowsByServer: readonly (readonly ReaderRow[])[]): Read
 const PRESENCE_RANKS = { lost: 0, left: 1, connected: 2 };
 
 /** A server may take a dead connection for a live one. The reader's answers show where it really is. */
-function rankRow({ presence, isResting, current, proposed }: ReaderRow): number {
+function rankRow({ presence, isResting, wasCutOff, current, proposed }: ReaderRow): number {
+  if (wasCutOff) return PRESENCE_RANKS[presence] * 10 - 1;
+
   const answers = Number(current !== 'pending') + Number(proposed !== 'pending');
   const isListening = presence === 'connected' && !isResting;
   return PRESENCE_RANKS[presence] * 10 + answers * 2 + Number(isListening);

@@ -20,6 +20,8 @@ export type View = {
   readonly promoted: TaggedValue;
   /** One for each open change of the selection's layers, in the order of their turns. */
   readonly proposals: readonly Proposal[];
+  /** The ids of those changes whose trials nobody watches at present. No reader is to use their values. */
+  readonly lapsed: readonly string[];
 };
 
 /** What a reader has last said about a value. */
@@ -40,7 +42,7 @@ export type Duty =
   | { readonly step: 'offer'; readonly target: Proposal }
   | { readonly step: 'keep'; readonly target: TaggedValue };
 
-export const isRejection = (answer: Answer | undefined) => answer === 'refused' || answer === 'failed';
+export const isRejection = (answer: ReaderFacts['proposed']) => answer === 'refused' || answer === 'failed';
 
 /** `readerId` is absent for a client that takes no part in changes. */
 export function decideDuty(view: View, state: ReaderState, readerId: string | undefined): Duty {
@@ -48,7 +50,8 @@ export function decideDuty(view: View, state: ReaderState, readerId: string | un
   const isKeeping = isAhead(state.used, promoted.value);
   const turn = readerId === undefined ? undefined : findTurn(view, state);
 
-  if (turn && isOnTrial(turn.change.progress, readerId as string) && hasAccepted(state, turn))
+  const isWatched = turn !== undefined && !view.lapsed.includes(turn.change.id);
+  if (isWatched && isOnTrial(turn.change.progress, readerId as string) && hasAccepted(state, turn))
     return { step: 'take', target: turn };
 
   // A reader that has refused the promoted value gets offers too, because one of them may repair it.

@@ -20,6 +20,11 @@ export type ReaderFacts = {
   readonly instances: readonly { readonly service: string; readonly id: string }[];
   /** A reader is `lost` if its connection broke, and has `left` if it unsubscribed or closed in order. */
   readonly presence: 'connected' | 'lost' | 'left';
+  /**
+   * The registry has failed it, and it has said nothing since: its server has ended its subscription, or has taken back a value
+   * whose trial nobody watched. Its silence then says nothing about a value.
+   */
+  readonly wasCutOff?: true;
   /** Its answer for the value that it is to use now, or `ahead` if it keeps a newer one. It is `taken` only while it uses that value. */
   readonly current: Answer | 'ahead';
   /** The value that it is to use now is on trial, in this change or in another. */
@@ -44,4 +49,6 @@ export type Census = {
   readonly unknown: readonly string[];
   /** Whether readers that no server knows may be about to connect. */
   readonly isReconnecting: boolean;
+  /** Some server has taken the change's value back from its readers, because nobody watches the trial. */
+  readonly isUnwatched?: boolean;
 };

@@ -139,7 +139,8 @@ export class Following {
       return result;
     } finally {
       stopListening();
-      follower.close(gone?.aborted ? 'lost' : 'resting');
+      if (failure) follower.close('dropped');
+      else follower.close(gone?.aborted ? 'lost' : 'resting');
     }
   }
 

@@ -25,7 +25,7 @@ export function groupReaders(
     const assessment = assessReader(topic.view as View, state, reader.id, changeId);
     const { current, proposed, trial, reason } = assessment;
     const answers = [current, proposed, ignored, reason, lastReason, isUncounted];
-    const key = [presence, trial, state.used?.text, ...answers].join('\n');
+    const key = [presence, subscription.wasCutOff, trial, state.used?.text, ...answers].join('\n');
 
     const group = groups.get(key) ?? [describeStanding(subscription, assessment, presence), []];
     groups.set(key, group);
@@ -35,7 +35,7 @@ export function groupReaders(
 }
 
 function describeStanding(
-  { topic, state, ignored, lastReason, isUncounted }: Subscription,
+  { topic, state, ignored, lastReason, isUncounted, wasCutOff }: Subscription,
   assessment: ReturnType<typeof assessReader>,
   presence: Presence,
 ): Standing {
@@ -54,6 +54,7 @@ function describeStanding(
     layers: state.used?.layers ?? [],
     ...(presence === 'resting' ? { presence: 'connected', isResting: true } : { presence }),
     ...assessment,
+    ...(wasCutOff && { wasCutOff }),
     ...(ignored && { ignored }),
     ...(isUncounted && hasAccepted && { isUncounted }),
     ...(isSecret && assessment.reason !== undefined && { reason: HIDDEN_REASON }),

@@ -86,6 +86,7 @@ export class Readers {
 
   close(): void {
     this.#members.close();
+    for (const topic of this.#topics.values()) topic.close();
   }
 
   /** The caller must have checked that the client may read the value. Throws RATE_LIMITED if the table is full. */
@@ -134,6 +135,7 @@ export class Readers {
         ...stranded,
       ],
       isReconnecting: reports.some((report) => report.isReconnecting),
+      isUnwatched: reports.some((report) => report.isUnwatched),
     };
   }
 
@@ -174,7 +176,7 @@ export class Readers {
   #addTopic(selection: Selection): Topic {
     this.#requireRoom();
     const { names, ns, lane, format } = selection;
-    const topic = new Topic(this.#options.source, { names, ns, lane, format });
+    const topic = new Topic(this.#options.clock, this.#options.source, { names, ns, lane, format });
     this.#topics.set(identifySelection(selection), topic);
     for (const name of names)
       this.#topicsByName.set(name, (this.#topicsByName.get(name) ?? new Set()).add(topic));
@@ -259,10 +261,14 @@ export class Readers {
     const topics = await Promise.resolve(prepared).catch(() => undefined);
     if (topics === undefined) return undefined;
 
+    const { rollout = '', isWatching } = question;
+    if (isWatching) for (const topic of topics) topic.renewTrial(rollout);
+
     const nowMs = clock.nowMs();
     const locate = (subscription: Subscription) => this.#locate(subscription, nowMs);
     const groups = topics.flatMap((topic) => groupReaders(topic, question.rollout, locate));
-    return { groups, isReconnecting: isReconnecting() };
+    const isUnwatched = topics.some(({ view }) => view?.lapsed.includes(rollout));
+    return { groups, isReconnecting: isReconnecting(), isUnwatched };
   }
 
   /** Finds the topics that read the layers, once they have reached the revision and have forgotten the readers that are gone. */
@@ -306,6 +312,7 @@ const identifyReader = ({ reader, topic }: Subscription) =>
 
 function findPresence(absence: Absence | undefined, nowMs: number): Presence {
   if (absence === undefined) return 'connected';
+  if (absence.departure === 'dropped') return 'lost';
   return absence.departure === 'resting' && nowMs - absence.sinceMs >= RESTING_MS
     ? 'lost'
     : absence.departure;

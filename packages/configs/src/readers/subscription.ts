@@ -21,6 +21,8 @@ import type { Topic } from './topic.ts';
 const REASON_CHARS_MAX = 500;
 const IGNORED_PATHS_MAX = 100;
 const PATH_CHARS_MAX = 200;
+/** A reader that leaves this many renewals of a trial unanswered no longer counts as using the value. */
+const UNANSWERED_MAX = 3;
 
 const KEEP_REASON =
   "the value in use is newer than the store's, which was restored or wiped: it stays until the configuration is written again";
@@ -67,8 +69,8 @@ export type SubscriptionOptions = {
   readonly reader?: Reader | undefined;
 };
 
-/** An HTTP reader is `resting` between two polls. */
-export type Departure = 'left' | 'lost' | 'resting';
+/** An HTTP reader is `resting` between two polls. A client is `dropped` if the server itself ends its subscription. */
+export type Departure = 'left' | 'lost' | 'resting' | 'dropped';
 
 export class Subscription {
   readonly topic: Topic;
@@ -82,6 +84,10 @@ export class Subscription {
   isUncounted = false;
   /** Why the reader has last refused a value or failed with it, also if that change is over. */
   lastReason: string | undefined;
+  /** See `ReaderFacts.wasCutOff`. */
+  wasCutOff = false;
+  /** The renewals of a trial since the reader's last answer. */
+  #unanswered = 0;
   readonly #onClose: (subscription: Subscription, departure: Departure) => void;
   /** The topic's changes before the subscription began. An older view would take the client back in time. */
   readonly #sinceChanges: number;
@@ -125,6 +131,9 @@ export class Subscription {
   answer({ tag: text, state: answer, reason, ignored, uncounted = false }: ReaderAnswer): void {
     if (this.reader === undefined) return;
 
+    this.wasCutOff = false;
+    this.#unanswered = 0;
+
     const response = toResponse(answer, reason);
     const isOfOffer = text.startsWith('o') || text.startsWith('x');
     const isRecorded = isOfOffer
@@ -156,9 +165,33 @@ export class Subscription {
     this.#told = { tag: text };
   }
 
+  /** Makes `next` repeat the value of this change, if the reader is trying it. An HTTP reader gets nothing that it has already. */
+  renewTrial(changeId: string): void {
+    const { take } = this.state;
+    if (!take || this.#findTried()?.change.id !== changeId || this.#told?.step === undefined) return;
+
+    this.#told = undefined;
+    if (this.#unanswered++ >= UNANSWERED_MAX && take.answer === 'taken')
+      this.state = { ...this.state, take: { tag: take.tag, answer: 'pending' } };
+  }
+
+  /** Call this when the lease of a trial has lapsed. */
+  interruptTrial(): void {
+    const tried = this.#findTried();
+    if (tried && this.topic.view?.lapsed.includes(tried.change.id)) this.wasCutOff = true;
+  }
+
+  /** Returns the proposal whose value a connected reader was last told to take. */
+  #findTried(): Proposal | undefined {
+    const tag = this.state.take?.tag;
+    if (!this.listener || !tag?.isTrial) return undefined;
+    return this.topic.view?.proposals.find(({ value }) => value.hash === tag.hash);
+  }
+
   close(departure: Departure): void {
     if (this.listener === undefined) return;
 
+    this.wasCutOff ||= departure === 'dropped';
     this.listener = undefined;
     this.#onClose(this, departure);
   }

@@ -1,5 +1,5 @@
 /** One selection with all its subscriptions at this server. It is merged once for all of them. */
-import { setRecent } from '@muster/base';
+import { type Clock, setRecent } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { compareTurns } from '../progress/progress.ts';
 import { listLayers, type Selection, toLayerKey } from '../store/layer-id.ts';
@@ -7,9 +7,13 @@ import type { View } from './duty.ts';
 import type { ConfigSource, MergedValue, OpenChange } from './source.ts';
 import type { Instruction, Subscription } from './subscription.ts';
 import { createTag, identifyOffer } from './tag.ts';
+import { TrialLeases } from './trial-leases.ts';
 
 /** Nearly all readers get one of a few instructions. */
 const SHARED_INSTRUCTIONS_MAX = 16;
+
+/** The part of a view that comes from the store. */
+type Stored = Omit<View, 'lapsed'>;
 
 export class Topic {
   readonly selection: Selection;
@@ -24,16 +28,30 @@ export class Topic {
   reflectedChanges = -1;
   /** Resolves when `view` has moved on. It is absent while that is current. */
   loading: Promise<void> | undefined;
-  /** Stops following the store. */
-  readonly close: () => void;
   readonly #source: ConfigSource;
+  readonly #unsubscribe: () => void;
+  readonly #leases: TrialLeases;
   readonly #instructions = new Map<string, Instruction>();
 
-  constructor(source: ConfigSource, selection: Selection) {
+  constructor(clock: Clock, source: ConfigSource, selection: Selection) {
     this.#source = source;
     this.selection = selection;
     this.layers = new Set(listLayers(selection).map(toLayerKey));
-    this.close = source.subscribe(selection, () => this.refresh());
+    this.#unsubscribe = source.subscribe(selection, () => this.refresh());
+    this.#leases = new TrialLeases(clock, () =>
+      this.#showLeases((subscription) => subscription.interruptTrial()),
+    );
+  }
+
+  /** Stops following the store. */
+  close(): void {
+    this.#unsubscribe();
+    this.#leases.track([]);
+  }
+
+  /** Notes that a change is being watched, and tells the readers that try it. */
+  renewTrial(changeId: string): void {
+    if (this.#leases.renew(changeId)) this.#showLeases((subscription) => subscription.renewTrial(changeId));
   }
 
   /** The length of the values that the topic keeps in memory. */
@@ -66,7 +84,7 @@ export class Topic {
   }
 
   /** All merges begin before the first wait, so they are of one revision. */
-  async #readView(): Promise<View> {
+  async #readView(): Promise<Stored> {
     const { selection } = this;
     const source = this.#source;
     const { revision } = source;
@@ -86,14 +104,24 @@ export class Topic {
     return { revision, promoted: { value: promoted, tag: createTag(selection, promoted) }, proposals };
   }
 
-  #show(view: View, changes: number): void {
-    this.view = view;
+  #show(stored: Stored, changes: number): void {
+    const trials = stored.proposals.filter(({ change }) => change.progress.state === 'trial');
+    this.#leases.track(trials.map(({ change }) => change.id));
+    this.view = { ...stored, lapsed: this.#leases.lapsed };
     this.reflectedChanges = changes;
     this.#instructions.clear();
     this.loading = undefined;
     if (this.changes > changes) this.#load();
 
     for (const subscription of this.subscriptions) subscription.listener?.onChange();
+  }
+
+  #showLeases(note: (subscription: Subscription) => void): void {
+    this.view = { ...(this.view as View), lapsed: this.#leases.lapsed };
+    for (const subscription of this.subscriptions) {
+      note(subscription);
+      subscription.listener?.onChange();
+    }
   }
 
   #fail(error: KvError, changes: number): void {

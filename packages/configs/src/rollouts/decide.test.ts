@@ -5,6 +5,7 @@ import { type PlanOptions, startProgress } from '../progress/plan.ts';
 import { isNamed, type Progress } from '../progress/progress.ts';
 import type { Census, ReaderFacts } from '../readers/facts.ts';
 import { decide, type Situation } from './decide.ts';
+import { omitCutOff } from './losses.ts';
 import { planEnd, planFinish, planMending, planStep } from './transitions.ts';
 import { listCandidates, listCohorts, toGroupKey } from './trial.ts';
 import { advanceTiming, listWaits, PATIENCE_MS, type Timing } from './waits.ts';
@@ -80,7 +81,7 @@ class Scene {
       ...progress.trial.map((group) => [toGroupKey(group), IDLE] as const),
       ...this.verdicts,
     ]);
-    const census = { readers: this.readers, ...this.gaps };
+    const census = omitCutOff(progress, { readers: this.readers, ...this.gaps });
     const waits = listWaits(progress, census);
     const timing = advanceTiming(this.#timing, progress, waits, this.nowMs);
     this.#timing = timing;
@@ -242,18 +243,53 @@ describe('the trial', () => {
       assert.match(scene.progress.reason ?? '', reason);
     });
 
-  test('goes on if its reader returns at another server, and is rolled back if it does not', () => {
-    const scene = new Scene(makeFleet('orders', 3), { every: 60 }).step();
+  test('does not count the time in which its reader is missing, and goes on when that returns', () => {
+    const scene = new Scene(makeFleet('orders', 3)).step();
     const all = scene.readers;
+    assert.equal(scene.run(4000), undefined);
+
     scene.readers = all.slice(1);
     assert.equal(scene.run(8000), undefined);
 
     scene.readers = all;
-    assert.equal(scene.run(8000), undefined);
+    assert.equal(scene.run(), 6000 - ROUND_MS);
+    assert.equal(scene.progress.state, 'promoted');
+  });
 
-    scene.readers = all.slice(1);
-    assert.equal(scene.run(), PATIENCE_MS.silent);
-    assert.equal(scene.progress.state, 'rolled-back');
+  test('does not count the time for which the elected server was frozen', () => {
+    const scene = new Scene(makeFleet('orders', 3)).step();
+    assert.equal(scene.run(4000), undefined);
+
+    scene.nowMs += 20_000;
+    assert.equal(scene.run(), 10_000);
+  });
+
+  const FAULTS: [string, (scene: Scene) => unknown][] = [
+    ['vanishes with its server', (scene) => scene.readers.shift()],
+    ['is dropped by its server', (scene) => scene.set(scene.trial, { presence: 'lost', wasCutOff: true })],
+    ['is silent after a lapse', (scene) => scene.set(scene.trial, { proposed: 'accepted', wasCutOff: true })],
+  ];
+  for (const [what, strike] of FAULTS)
+    test(`replaces a reader that ${what}, and is rolled back if the next one crashes`, () => {
+      const scene = new Scene(makeFleet('orders', 3)).step();
+      assert.equal(scene.run(9000), undefined);
+
+      strike(scene);
+      assert.equal(scene.run(), PATIENCE_MS.silent);
+      assert.deepEqual([scene.progress.state, scene.trial], ['trial', ['orders-1']]);
+      scene.set(scene.trial, { proposed: 'taken' });
+      assert.equal(scene.run(9000), undefined);
+
+      scene.set(scene.trial, { presence: 'lost' });
+      scene.run();
+      assert.match(scene.progress.reason ?? '', /orders-1 lost its connection/);
+    });
+
+  test('is not promoted if the only instance vanishes with its server', () => {
+    const scene = new Scene(makeFleet('orders', 1)).step();
+    scene.readers = [];
+    while (scene.progress.state === 'trial') assert.notEqual(scene.run(), undefined);
+    assert.deepEqual([scene.progress.state, scene.progress.held], ['rolled-back', true]);
   });
 
   test('is rolled back by the verdict on one service, and done when its readers are back', () => {

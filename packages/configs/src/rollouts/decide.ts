@@ -5,7 +5,7 @@ import { isNamed, isOpen, type Progress, type TrialGroup } from '../progress/pro
 import type { Census, ReaderFacts } from '../readers/facts.ts';
 import { isConcerned } from '../readers/standing.ts';
 import { findBlindTrial, findHopelessDemand, findShortfall } from './evidence.ts';
-import { findLoss } from './losses.ts';
+import { findLoss, isAnyoneExpected } from './losses.ts';
 import { findMending, findMove, findUntried, isOccupied } from './mending.ts';
 import * as reasons from './reasons.ts';
 import { type Cohort, hasAccepted, isEvaluated, listCandidates, toGroupKey } from './trial.ts';
@@ -62,7 +62,7 @@ function decideTrial(situation: Situation): Decision {
   if (harm) return { action: 'end', state: 'rolled-back', reason: harm };
 
   // Nobody else gets the value while it is unclear what has become of a reader that has it.
-  if (waits.missing.length > 0) return WAIT;
+  if (isAnyoneExpected(situation)) return WAIT;
 
   // The servers soon forget a reader that has left, which would then seem to be missing.
   const mending = findMending(situation);
@@ -124,13 +124,13 @@ function findHarm({ progress, census, verdicts }: Situation): string | undefined
 
 /** Returns whether an answer is outstanding that is still worth waiting for. */
 function isWaiting(situation: Situation): boolean {
-  const { progress, waits, timing } = situation;
+  const { waits, timing } = situation;
   if (waits.readers.some(({ kind }) => kind === 'busy')) return true;
-  if (waits.readers.some(({ kind }) => kind === 'slow') && !isOutOfTime(progress, timing)) return true;
+  if (waits.readers.some(({ kind }) => kind === 'slow') && !isOutOfTime(timing)) return true;
 
   // In a large fleet, some reader has always just started.
   const patienceMs = choosePatienceMs(situation);
-  const isOverdue = timing.nowMs - timing.quietSinceMs >= 2 * patienceMs || isOutOfTime(progress, timing);
+  const isOverdue = timing.nowMs - timing.quietSinceMs >= 2 * patienceMs || isOutOfTime(timing);
   if (isOverdue) return false;
 
   return [...timing.silentSinceMs.values()].some((sinceMs) => timing.nowMs - sinceMs < patienceMs);

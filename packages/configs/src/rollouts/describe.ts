@@ -2,12 +2,12 @@
 import type { ConfigChangedLayer, ConfigEffect, ConfigRollout, ConfigServiceTrial } from '@muster/contract';
 import type { Summary, TrialGroup } from '../progress/progress.ts';
 import type { Census } from '../readers/facts.ts';
-import { countReaders, summarize } from '../readers/standing.ts';
+import { countReaders, summarize, summarizeFinally } from '../readers/standing.ts';
 import { omitUndefined } from '../store/history.ts';
 import { toConfigLayer } from '../store/layer-id.ts';
 import type { Change, Proposal, Version } from '../store/records.ts';
 import { omitUnaltered } from './affected.ts';
-import { describeWaits } from './reasons.ts';
+import { describeWaits, UNWATCHED } from './reasons.ts';
 import { listWaits } from './waits.ts';
 
 export function describeChange(change: Change, summary: Summary): ConfigRollout {
@@ -57,12 +57,15 @@ export function describeUnchanged(
   };
 }
 
-/** Describes a change that is not done. Unless it has a reason for its end, its reason says what it waits for. */
+/** Describes a change that has no stored outcome. Unless it has a reason for its end, its reason says what it waits for. */
 export function describeLive(change: Change, census: Census): ConfigRollout {
   const { progress, layers } = change;
-  const reason = progress.reason ?? describeWaits(progress, listWaits(progress, census));
-  const summary = summarize(omitUnaltered(progress, census), layers);
-  return { ...describeChange(change, summary), ...(reason !== undefined && { reason }) };
+  const altered = omitUnaltered(progress, census);
+  if (progress.done) return describeChange(change, summarizeFinally(altered, layers));
+
+  const waiting = census.isUnwatched ? UNWATCHED : describeWaits(progress, listWaits(progress, census));
+  const reason = progress.reason ?? waiting;
+  return { ...describeChange(change, summarize(altered, layers)), ...(reason !== undefined && { reason }) };
 }
 
 function describeProposal({ id, startedAt, by, for: actsFor, note, replaces, layers }: Proposal) {

@@ -8,9 +8,12 @@ import type { Readers } from '../readers/readers.ts';
 import { hasLeft } from '../readers/standing.ts';
 import type { StoreParts } from '../store/parts.ts';
 import type { Change } from '../store/records.ts';
+import { hasMoved } from '../store/table.ts';
 import { type Decision, decide, type Situation } from './decide.ts';
 import { findBlindOffer, preferSeen } from './evidence.ts';
+import { omitCutOff } from './losses.ts';
 import { choosePauseMs, PAUSE_MS } from './pauses.ts';
+import { noteSetback, type Setback } from './setbacks.ts';
 import { planEnd, planFinish, planMending, planStep } from './transitions.ts';
 import { type Cohort, isEvaluated, listCandidates, listCohorts, toGroupKey } from './trial.ts';
 import { advanceTiming, listWaits, measureOvertimeMs, type Timing } from './waits.ts';
@@ -31,6 +34,7 @@ export type RolloutHost = Pick<StoreParts, 'store' | 'table'> & {
 export class Driver {
   readonly #host: RolloutHost;
   #timing: Timing | undefined;
+  #setback: Setback | undefined;
 
   constructor(host: RolloutHost) {
     this.#host = host;
@@ -39,22 +43,35 @@ export class Driver {
   /** Runs one round, and resolves with the pause before the next. */
   async runRound(change: Change): Promise<number> {
     const { id, layers } = change;
-    const { table, readers, writer } = this.#host;
+    const { table, readers } = this.#host;
+    const ending = isOpen(change.progress) ? this.#setback?.ending : undefined;
 
     // A server can only tell which change has a reader's turn if it knows them all.
-    const census = await readers.gather({ layers, rollout: id, revision: table.records.markerRevision });
+    const revision = table.records.markerRevision;
+    const census = await readers.gather({ layers, rollout: id, revision, isWatching: !ending });
     // The answers may be about a later state of the change.
-    if (table.getChange(id)?.modRevision !== change.modRevision) return 0;
+    if (hasMoved(table, change)) return 0;
 
     const before = this.#timing;
-    const situation = await this.#assess(change, census);
-    const decision = decide(situation);
+    const situation = await this.#assess(change, omitCutOff(change.progress, census));
+    const decision = ending ?? decide(situation);
     if (decision.action === 'wait') return choosePauseMs(situation, before);
 
     const noted = await this.#noteHiding(change, situation, decision);
     const next = await this.#plan(change, noted, decision);
-    if (await writer.advance(change, next)) this.#noteTransition(change, next);
+    await this.#store(change, decision, next);
     return PAUSE_MS.most;
+  }
+
+  async #store(change: Change, decision: Decision, next: Progress): Promise<void> {
+    const { writer, store } = this.#host;
+    try {
+      if (await writer.advance(change, next)) this.#noteTransition(change, next);
+      this.#setback = undefined;
+    } catch (error) {
+      this.#setback = noteSetback(this.#setback, decision, error, store.clock.nowMs());
+      throw error;
+    }
   }
 
   async #assess(change: Change, census: Census): Promise<Situation> {

@@ -1,10 +1,26 @@
-/** Decides what it says about a value that a reader which tried it no longer answers. */
+/**
+ * Decides what it says about a value that a reader which tried it no longer answers. That counts against the value only if a server
+ * has seen it happen. A reader that is lost by a fault of the registry is missing, and is replaced like one that has left.
+ */
 
 import { isNamed, type Progress } from '../progress/progress.ts';
+import { isRejection } from '../readers/duty.ts';
+import type { Census, ReaderFacts } from '../readers/facts.ts';
+import { hasLeft } from '../readers/standing.ts';
 import * as reasons from './reasons.ts';
 import { isOutOfTime, measureSilenceMs, PATIENCE_MS, type Timing, type Waits } from './waits.ts';
 
 type Facts = { readonly progress: Progress; readonly waits: Waits; readonly timing: Timing };
+
+/** Leaves out the trial readers that the registry has cut off, which are then missing until they say something. */
+export function omitCutOff(progress: Progress, census: Census): Census {
+  if (progress.state !== 'trial') return census;
+
+  const hasSpoken = (reader: ReaderFacts): boolean =>
+    !reader.wasCutOff || hasLeft(reader) || isRejection(reader.proposed);
+  const readers = census.readers.filter((reader) => hasSpoken(reader) || !isNamed(progress, reader.id));
+  return { ...census, readers };
+}
 
 /** Looks for a trial reader that has crashed or hangs. */
 export function findLoss({ progress, waits, timing }: Facts): string | undefined {
@@ -16,10 +32,12 @@ export function findLoss({ progress, waits, timing }: Facts): string | undefined
     const silenceMs = measureSilenceMs(timing, reader.id);
     if (reader.presence === 'lost' && silenceMs >= lostMs) return reasons.describeCrash(reader);
     if (silenceMs >= PATIENCE_MS.silent) return reasons.describeHang(reader);
-    if (kind === 'slow' && isOutOfTime(progress, timing)) return reasons.describeHang(reader);
+    if (kind === 'slow' && isOutOfTime(timing)) return reasons.describeHang(reader);
   }
+  return undefined;
+}
 
-  const missing = waits.missing.find((hash) => measureSilenceMs(timing, hash) >= PATIENCE_MS.silent);
-  const group = progress.trial.find(({ readers }) => missing !== undefined && readers.includes(missing));
-  return group && reasons.describeDisappearance(group);
+/** Returns whether a missing trial reader may still return, or may still use the value. */
+export function isAnyoneExpected({ waits, timing }: Facts): boolean {
+  return waits.missing.some((hash) => measureSilenceMs(timing, hash) < PATIENCE_MS.silent);
 }

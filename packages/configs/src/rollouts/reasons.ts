@@ -58,9 +58,6 @@ export const describeCrash = (reader: ReaderFacts) =>
 export const describeHang = (reader: ReaderFacts) =>
   `${nameReader(reader)} was given the new value, and did not confirm that it uses it`;
 
-export const describeDisappearance = (group: TrialGroup) =>
-  `${nameGroup(group)}: a reader that tried the new value is no longer connected to any server`;
-
 export const describeExodus = (group: TrialGroup) =>
   `${nameGroup(group)}: the instances that tried the new value kept stopping; if a deployment stopped them, repeat the change after it`;
 
@@ -113,6 +110,9 @@ export function describeEndByHand(
   const who = user === undefined ? '' : ` (${user})`;
   return `${state === 'promoted' ? 'promoted' : 'rolled back'} by hand${who}${reason ? `: ${reason}` : ''}`;
 }
+
+export const UNWATCHED =
+  'waiting for a server that can watch the trial and store its result, while all readers use the promoted value: see `musterd ctl endpoint health`';
 
 /** Says what a change that is not done waits for. */
 export function describeWaits({ state, step, plan }: Progress, waits: Waits): string | undefined {

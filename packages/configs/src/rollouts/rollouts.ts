@@ -6,6 +6,7 @@ import { endProgress } from '../progress/plan.ts';
 import { isOpen, type Progress } from '../progress/progress.ts';
 import type { LayerId } from '../store/layer-id.ts';
 import type { Change } from '../store/records.ts';
+import { hasMoved } from '../store/table.ts';
 import { describeChange, describeLive } from './describe.ts';
 import { Driver, type RolloutHost } from './driver.ts';
 import { listWaits, PATIENCE_MS } from './waits.ts';
@@ -171,7 +172,7 @@ export class Rollouts {
 
   /** Resolves when the record is no longer the one that was seen, after `ms`, or when the signal fires. */
   async #sleep(seen: Change, ms: number, signal?: AbortSignal): Promise<void> {
-    if (this.#hasMoved(seen)) return;
+    if (hasMoved(this.#host.table, seen)) return;
 
     const woken = deferred<void>();
     const sleeper = { seen, wake: () => woken.resolve() };
@@ -184,11 +185,7 @@ export class Rollouts {
   }
 
   #wakeSleepers(): void {
-    for (const { seen, wake } of this.#sleepers) if (this.#hasMoved(seen)) wake();
-  }
-
-  #hasMoved({ id, modRevision }: Change): boolean {
-    return this.#host.table.getChange(id)?.modRevision !== modRevision;
+    for (const { seen, wake } of this.#sleepers) if (hasMoved(this.#host.table, seen)) wake();
   }
 }
 

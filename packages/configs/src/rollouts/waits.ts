@@ -7,6 +7,7 @@ import { hashReader, isNamed, isOpen, type Progress } from '../progress/progress
 import { SILENCE_MS } from '../readers/absent-members.ts';
 import type { Census, ReaderFacts } from '../readers/facts.ts';
 import { hasLeft, isConcerned } from '../readers/standing.ts';
+import { TRIAL_LEASE_MS } from '../readers/trial-leases.ts';
 
 export const PATIENCE_MS = {
   /** A silent reader or server is waited for this long, which lets a reader find another server. */
@@ -18,6 +19,9 @@ export const PATIENCE_MS = {
   /** A phase waits this long for readers that are checking or taking the value. */
   slow: 15 * 60_000,
 };
+
+/** After a longer time between two rounds, the trial's readers may have returned to the promoted value meanwhile. */
+const GAP_MS_MAX = TRIAL_LEASE_MS.ttl - 2 * TRIAL_LEASE_MS.renewal;
 
 /** A `silent` reader owes an answer, a `slow` one has said that it needs time, and a `busy` one deals with another change first. */
 export type Wait = { readonly reader: ReaderFacts; readonly kind: 'silent' | 'slow' | 'busy' };
@@ -37,11 +41,11 @@ export type Timing = {
   readonly nowMs: number;
   /** Identifies the state and the step, and changes when a step begins again. */
   readonly phase: string;
-  /** When the phase began, or a reader was last busy with another change. */
+  /** When the phase began, a reader was last busy with another change, or the time of the step last ran. */
   readonly turnSinceMs: number;
   /** Since when only silent readers have held the phase up. */
   readonly quietSinceMs: number;
-  /** When all trial readers had taken the value, which starts the time of the step. */
+  /** When all trial readers had taken the value, which starts the time of the step. It moves on while one of them is in doubt. */
   readonly watchedSinceMs: number | undefined;
   /** Since when each silent reader, missing reader and gap has been waited for. It carries over to the next phase. */
   readonly silentSinceMs: ReadonlyMap<string, number>;
@@ -78,6 +82,8 @@ function findKindAfterEnd(progress: Progress, reader: ReaderFacts): Wait['kind']
   const { current, presence } = reader;
   if (hasLeft(reader)) return undefined;
   if (progress.state !== 'promoted' && !isNamed(progress, reader.id)) return undefined;
+  // Its server has yet to see that the change has ended.
+  if (reader.proposed !== undefined) return 'silent';
   if (current === 'taken' || current === 'refused' || current === 'failed' || current === 'ahead')
     return undefined;
 
@@ -94,13 +100,15 @@ function listMissing({ state, trial }: Progress, { readers }: Census): string[] 
   return trial.flatMap((group) => group.readers).filter((hash) => !known.has(hash));
 }
 
-/** Returns the timing after a round. `before` is absent in the first round that this server runs for the change. */
+/** Returns the timing after a round. `last` is absent in the first round that this server runs for the change. */
 export function advanceTiming(
-  before: Timing | undefined,
+  last: Timing | undefined,
   progress: Progress,
   waits: Waits,
   nowMs: number,
 ): Timing {
+  // A server that was frozen has seen as little as one that has just been elected.
+  const before = last && nowMs - last.nowMs <= GAP_MS_MAX ? last : undefined;
   const repeats = progress.trial.reduce((sum, group) => sum + (group.repeats ?? 0), 0);
   const phase = `${progress.state} ${progress.step} ${repeats}`;
   const same = before?.phase === phase ? before : undefined;
@@ -108,11 +116,12 @@ export function advanceTiming(
   const onTrial = waits.readers.filter(({ reader }) => isNamed(progress, reader.id));
   const haveAllTaken = progress.state === 'trial' && onTrial.length + waits.missing.length === 0;
   const isInterrupted = onTrial.some(({ kind }) => kind === 'busy');
-  const watchedBefore = isInterrupted ? undefined : same?.watchedSinceMs;
+  const watchedBefore = same && !isInterrupted ? carryWatch(same, haveAllTaken, nowMs) : undefined;
   const watchedSinceMs = watchedBefore ?? (haveAllTaken ? nowMs : undefined);
 
   const isBusy = waits.readers.some(({ kind }) => kind === 'busy');
   const isWatching = progress.state === 'trial' && measureOvertimeMs(progress, { nowMs, watchedSinceMs }) < 0;
+  const hasTurnMoved = isBusy || (isWatching && haveAllTaken);
   const isQuiet = !isWatching && waits.readers.every(({ kind }) => kind === 'silent');
 
   const silent = waits.readers.filter(({ kind }) => kind === 'silent').map(({ reader }) => reader.id);
@@ -120,11 +129,19 @@ export function advanceTiming(
   return {
     nowMs,
     phase,
-    turnSinceMs: same && !isBusy ? same.turnSinceMs : nowMs,
+    turnSinceMs: same && !hasTurnMoved ? same.turnSinceMs : nowMs,
     quietSinceMs: same && isQuiet ? same.quietSinceMs : nowMs,
     watchedSinceMs,
     silentSinceMs: new Map(keys.map((key) => [key, before?.silentSinceMs.get(key) ?? nowMs])),
   };
+}
+
+/** The time of a step runs only while all its readers are known to have the value. */
+function carryWatch(before: Timing, haveAllTaken: boolean, nowMs: number): number | undefined {
+  const { watchedSinceMs } = before;
+  return watchedSinceMs === undefined || haveAllTaken
+    ? watchedSinceMs
+    : watchedSinceMs + nowMs - before.nowMs;
 }
 
 /** Returns the time by which a step has outlasted `every`. It is negative until then. */
@@ -140,7 +157,6 @@ export function measureSilenceMs({ nowMs, silentSinceMs }: Timing, key: string):
 }
 
 /** The time for which a step is watched does not count. */
-export function isOutOfTime({ plan }: Progress, { nowMs, turnSinceMs, watchedSinceMs }: Timing): boolean {
-  const sinceMs = watchedSinceMs === undefined ? turnSinceMs : watchedSinceMs + plan.every * 1000;
-  return nowMs - Math.max(sinceMs, turnSinceMs) >= PATIENCE_MS.slow;
+export function isOutOfTime({ nowMs, turnSinceMs }: Timing): boolean {
+  return nowMs - turnSinceMs >= PATIENCE_MS.slow;
 }

@@ -2,6 +2,7 @@
 import { utf8Text } from '@muster/base';
 import type { KeyValue } from '@muster/kv';
 import { isOpen, type Progress } from '../progress/progress.ts';
+import { applyFuses } from './fuses.ts';
 import { getScope, type LayerId, toLayerKey } from './layer-id.ts';
 import {
   type Change,
@@ -49,6 +50,10 @@ export class LiveRecords {
   readonly pending = new Map<string, Change>();
   /** The ids of changes whose texts are being written. */
   readonly staging = new Set<string>();
+  /** The changes whose records have yet to follow their fuses. */
+  readonly outdated = new Map<string, Change>();
+  /** The fuses that exist, each as `ID/FUSE`. */
+  readonly #fuses = new Set<string>();
   readonly #progress = new Map<string, Stored<Progress>>();
   #promoted: readonly Version[] = [];
   #unsettledIds = '';
@@ -69,6 +74,7 @@ export class LiveRecords {
     else if (kind === 'heads') this.#takeHead(id, stored);
     else if (kind === 'changes') this.#takeProposal(id, stored);
     else if (kind === 'progress') this.#takeProgress(id, stored);
+    else if (kind === 'fuses') this.#takeFuse(id, record !== undefined);
     else if (kind === 'staging' && record) this.staging.add(id);
     else if (kind === 'staging') this.staging.delete(id);
   }
@@ -124,11 +130,18 @@ export class LiveRecords {
     else this.#progress.delete(id);
   }
 
+  #takeFuse(path: string, exists: boolean): void {
+    this.#touched.changes.add(path.slice(0, path.lastIndexOf('/')));
+    if (exists) this.#fuses.add(path);
+    else this.#fuses.delete(path);
+  }
+
   /** Direct writes have no progress, and make no `Change`. */
   #joinChange(id: string): Change | undefined {
     const proposal = this.proposals.get(id);
-    const progress = this.#progress.get(id);
-    if (!proposal || !progress) {
+    const stored = this.#progress.get(id);
+    this.outdated.delete(id);
+    if (!proposal || !stored) {
       const dropped = this.pending.get(id);
       this.changes.delete(id);
       this.pending.delete(id);
@@ -136,7 +149,12 @@ export class LiveRecords {
     }
 
     const order = proposal.revision;
-    const change = { ...proposal.record, progress: progress.record, modRevision: progress.revision, order };
+    const { hasFuses } = proposal.record;
+    const progress = applyFuses(stored.record, (fuse) => !hasFuses || this.#fuses.has(`${id}/${fuse}`));
+    const outdated = progress === stored.record ? undefined : stored.record;
+    const change = { ...proposal.record, progress, outdated, modRevision: stored.revision, order };
+    if (outdated) this.outdated.set(id, change);
+
     for (const version of change.layers) {
       const layer = this.#touch(toLayerKey(version));
       if (order >= (layer.latest?.order ?? 0)) layer.latest = { id, order, version };

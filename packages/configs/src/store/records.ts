@@ -102,12 +102,16 @@ export type Proposal = Authorship & {
   readonly layers: readonly Version[];
   /** The open changes that this one has ended. */
   readonly replaces?: readonly string[] | undefined;
+  /** It was written with the keys of `fuses.ts`, which a change of an earlier release lacks. */
+  readonly hasFuses?: true | undefined;
 };
 
 /** One `set`, `apply`, `rollback` or `delete`. All its versions become current in the revision in which its state becomes `promoted`. */
 export type Change = Proposal & {
   readonly progress: Progress;
-  /** The revision that wrote `progress`. */
+  /** The record that is still stored, if `progress` has moved on by a fuse. */
+  readonly outdated?: Progress | undefined;
+  /** The revision that wrote the record of its progress. */
   readonly modRevision: number;
   /** The revision that began the change. */
   readonly order: number;
@@ -141,7 +145,7 @@ export type Marker = {
 export const LIVE_PREFIX = `${CONFIG_STORE_PREFIX}live/`;
 export const MARKER_KEY = utf8(`${LIVE_PREFIX}marker`);
 
-type LiveKind = 'heads' | 'changes' | 'progress' | 'staging';
+type LiveKind = 'heads' | 'changes' | 'progress' | 'staging' | 'fuses';
 
 export const toLiveKey = (kind: LiveKind, id: string): Uint8Array => utf8(`${LIVE_PREFIX}${kind}/${id}`);
 

@@ -21,6 +21,13 @@ export function findCandidate({ layers }: Pick<Change, 'layers'>, id: LayerId): 
   return byKey.get(toLayerKey(id));
 }
 
+/** Returns whether a change is no longer as it was seen. A fuse moves it without a new `modRevision`. */
+export function hasMoved(table: Pick<ConfigTable, 'getChange'>, seen: Change): boolean {
+  const latest = table.getChange(seen.id);
+  if (latest?.modRevision !== seen.modRevision) return true;
+  return latest.progress.state !== seen.progress.state || latest.progress.done !== seen.progress.done;
+}
+
 /** One server's copy of all layers and changes, without their texts. It always shows a whole revision, and checks no permissions. */
 export class ConfigTable {
   /** The writer reads these. They are replaced by each list. */

@@ -7,6 +7,7 @@ import { formatEpoch, ifModRevision, KvError } from '@muster/contract';
 import type { Compare, RequestOp, ResponseHeader } from '@muster/kv';
 import { endProgress } from '../progress/plan.ts';
 import { isOpen, type Progress } from '../progress/progress.ts';
+import { listFusesFor, putFuses, removeFuses, toFuseKey } from './fuses.ts';
 import type { LayerId } from './layer-id.ts';
 import { alone, measure, type OwnStore, pack, type Unit } from './own-store.ts';
 import {
@@ -23,7 +24,7 @@ import {
   toTextsPrefix,
 } from './records.ts';
 import { planSettling } from './settle.ts';
-import type { ConfigTable } from './table.ts';
+import { type ConfigTable, hasMoved } from './table.ts';
 import { putText, type Text, type Texts } from './texts.ts';
 
 /** The newest changes that are done are kept up to these bounds. One transaction drops only a few. */
@@ -51,10 +52,12 @@ export type Draft = {
   readonly replaced: readonly Change[];
 };
 
+type Move = { readonly change: Change; readonly progress: Progress };
+
 /** What one attempt writes. */
 type Write = {
   readonly draft?: Draft;
-  readonly moves?: readonly { readonly change: Change; readonly progress: Progress }[];
+  readonly moves?: readonly Move[];
   readonly ops?: readonly RequestOp[];
 };
 
@@ -108,11 +111,27 @@ export class ConfigWriter {
 
   /**
    * Writes a change's progress. If that ends the change, its versions end in the same revision, and with `promoted` all of them
-   * become current. Resolves with false if the change has moved since it was read.
+   * become current. Resolves with false if the change has moved since it was read. Even a full store lets a change be stopped, and be done.
    */
-  advance(change: Change, progress: Progress): Promise<boolean> {
-    const isUnmoved = () => this.#parts.table.getChange(change.id)?.modRevision === change.modRevision;
-    return this.#write(async () => (isUnmoved() ? { moves: [{ change, progress }] } : undefined));
+  async advance(change: Change, progress: Progress): Promise<boolean> {
+    const { store, table } = this.#parts;
+    try {
+      return await this.#write(async () =>
+        hasMoved(table, change) ? undefined : { moves: [{ change, progress }] },
+      );
+    } catch (error) {
+      const fuses = change.hasFuses ? listFusesFor(change.progress, progress) : [];
+      if (KvError.from(error).code !== 'NO_SPACE' || fuses.length === 0) throw error;
+
+      const ops = fuses.map((fuse) => remove({ key: toFuseKey(change.id, fuse) }));
+      const compare = [ifModRevision(toLiveKey('progress', change.id), change.modRevision)];
+      return (await store.txn({ ops, compare })).succeeded;
+    }
+  }
+
+  /** Brings the records of changes in line with their fuses. Rejects while the store is still full. */
+  async followFuses(): Promise<void> {
+    if (this.#parts.table.records.outdated.size > 0) await this.#write(async () => undefined);
   }
 
   /** Writes a few records that `plan` has made from the current state. */
@@ -154,8 +173,10 @@ export class ConfigWriter {
 
     for (let losses = 0; ;) {
       const attempt = this.#beginAttempt(await table.sync());
+      const [outdated] = table.records.outdated.values();
       let hasWon: boolean;
       if (attempt.marker.unsettled.length > 0) hasWon = await this.#settle(attempt);
+      else if (outdated) hasWon = await this.#commit(attempt, planRewrite(outdated), staged);
       else {
         const write = isWritten ? undefined : await plan();
         if (!write) return isWritten;
@@ -201,10 +222,10 @@ export class ConfigWriter {
     staged: Set<string>,
   ): Promise<boolean> {
     const ends = listEnds({ moves, ...(draft && { draft }) }, attempt.revision + 1);
-    const progress = moves.map(({ change, progress }) =>
-      putRecord(toLiveKey('progress', change.id), progress),
-    );
-    const common = { ops: [...ops, ...progress, ...this.#dropOldChanges(draft)] };
+    const common = {
+      ops: [...ops, ...moves.flatMap(putProgress), ...this.#dropOldChanges(draft)],
+      compare: moves.flatMap(guardPromotion),
+    };
     const record = draft ? putProposal(draft) : [];
     const texts = draft && !staged.has(draft.proposal.id) ? this.#putTexts(draft) : [];
     const isSmall = pack([common, { ops: record }, ...texts]).length === 1;
@@ -224,7 +245,10 @@ export class ConfigWriter {
     if (atOnce?.length === 1) return (await this.#send(attempt, atOnce[0] as Unit)) !== undefined;
 
     const units = [common, ...claim, ...texts, { ops: record }];
-    const whole = { ops: units.flatMap((unit) => unit.ops), compare: claim.flatMap((unit) => unit.compare) };
+    const whole = {
+      ops: units.flatMap((unit) => unit.ops),
+      compare: [common, ...claim].flatMap((unit) => unit.compare),
+    };
     const marker = { ...attempt.marker, unsettled: ends.map(({ outcome }) => outcome) };
     return (await this.#send({ ...attempt, marker }, whole)) !== undefined;
   }
@@ -312,13 +336,30 @@ function getKey(op: RequestOp): Uint8Array {
 
 const ifPresent = (key: Uint8Array): Compare => ({ ...ifModRevision(key, 0), result: 'greater' });
 
+function planRewrite(change: Change): Write {
+  return {
+    moves: [{ change: { ...change, progress: change.outdated as Progress }, progress: change.progress }],
+  };
+}
+
+function putProgress({ change: { id }, progress }: Move): RequestOp[] {
+  return [putRecord(toLiveKey('progress', id), progress), ...(progress.done ? [removeFuses(id)] : [])];
+}
+
+/** The deletion of a fuse cannot put the marker, so the marker does not show that the change was stopped. */
+function guardPromotion({ change, progress }: Move): Compare[] {
+  const isPromotion = isOpen(change.progress) && progress.state === 'promoted';
+  return isPromotion && change.hasFuses ? [ifPresent(toFuseKey(change.id, 'open'))] : [];
+}
+
 function putProposal({ proposal, progress }: Draft): RequestOp[] {
-  const record = putRecord(toLiveKey('changes', proposal.id), proposal);
+  const { id } = proposal;
+  const record = putRecord(toLiveKey('changes', id), { ...proposal, ...(progress && { hasFuses: true }) });
   if (measure(record) > PROPOSAL_BYTES_MAX) {
     const detail = `the ${proposal.layers.length} changed layers are too many for one change: apply them in parts`;
     throw new KvError('PAYLOAD_TOO_LARGE', { detail });
   }
-  return progress ? [record, putRecord(toLiveKey('progress', proposal.id), progress)] : [record];
+  return progress ? [record, putRecord(toLiveKey('progress', id), progress), ...putFuses(id)] : [record];
 }
 
 /** Lists the changes that a write ends. */

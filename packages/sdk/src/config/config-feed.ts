@@ -33,10 +33,11 @@ export type ConfigStep = ConfigValue & {
   readonly needsEvidence?: boolean | undefined;
 };
 
-type FeedHandlers = {
+export type FeedHandlers = {
   /** Returns the value in use, which the server then does not send again. */
   getValue(): ConfigValue | undefined;
-  onStep(step: ConfigStep): void;
+  /** A value on trial comes with the time for which its lease lasts. */
+  onStep(step: ConfigStep, ttlMs?: number): void;
   /** The subscription is interrupted, and resumes by itself. */
   onInterrupted?(cause: string): void;
   /** The server refused the subscription. Unless the code is `CLOSED`, it is retried until the feed is closed. */
@@ -114,7 +115,8 @@ export class ConfigFeed implements Subscriber {
     const epoch = this.#epoch;
     this.#needsEvidence = frame.needsEvidence === true;
     const value = { text, tag, epoch, revision, version, layers, secret, trial };
-    this.#handlers.onStep({ step, ...value, reason, ...(frame.needsEvidence && { needsEvidence: true }) });
+    const demand = frame.needsEvidence && { needsEvidence: true };
+    this.#handlers.onStep({ step, ...value, reason, ...demand }, frame.ttlMs);
     return 'ok';
   }
 

@@ -1,10 +1,11 @@
 import type { Reader } from '../configs/reader.ts';
 import { canReload, Reload } from '../configs/reload.ts';
-import { describeVersions, haveSameTexts, listChanged } from '../configs/values.ts';
+import { describeVersions, hasTrial, haveSameTexts, listChanged } from '../configs/values.ts';
 import { DEADLINES } from '../core/deadlines.ts';
 import type { ConfigValues, FailedAttempt, Host, Turn } from '../core/host.ts';
 import type { MainLoop, Task } from '../core/main-loop.ts';
 import { Notices } from '../core/notices.ts';
+import { Poll } from '../core/poll.ts';
 import { StateMachine } from '../core/state-machine.ts';
 import type { Instance } from '../instance/instance.ts';
 import type { Replica } from './replica.ts';
@@ -19,6 +20,8 @@ type ChangeState =
   | 'reloading'
   /** The instance is replaced by one with the new values. */
   | 'replacing'
+  /** The program leaves a trial while the registry could not list a successor, so it starts again in its place. */
+  | 'relaunching'
   /** A reload has broken the program, which is replaced as after a crash. */
   | 'repairing'
   /** The change has failed, and the other hosts wait until this replica serves again. */
@@ -40,6 +43,8 @@ export class Change {
   readonly #turn: Turn | undefined;
   /** The attempts that have failed on any host. */
   readonly #failedAttempts: Task<readonly FailedAttempt[]> | undefined;
+  /** Whether the registry takes instances. Only the way back from a trial asks. */
+  readonly #registry: Poll<{ readonly isUsable: boolean }>;
   #values: ConfigValues;
   #instance: Instance;
   #before: ConfigValues = [];
@@ -63,10 +68,14 @@ export class Change {
     const mayInterrupt = canReload(replica.instance, values) || mustStopFirst(replica.spec, [replica]);
     this.#turn = mayInterrupt ? host.registry.takeTurn(replica.spec) : undefined;
     this.#failedAttempts = this.#turn && loop.track(this.#turn.granted);
+    this.#registry = new Poll(loop, async () => ({
+      isUsable: await host.registry.takesInstances(replica.spec),
+    }));
     this.#machine = new StateMachine<ChangeState>(loop, 'queueing', {
       queueing: { next: () => this.#awaitTurn() },
       reloading: { enter: () => this.#startReload(), next: () => this.#awaitReload() },
       replacing: { enter: () => this.#startReplacement(), next: () => this.#awaitReplacement() },
+      relaunching: { enter: () => this.#relaunch(), next: () => this.#awaitRelaunch() },
       repairing: { enter: () => this.#replace(undefined), next: () => this.#awaitRepair() },
       recovering: { next: () => this.#awaitRecovery() },
       leaving: { enter: () => this.#passTurn(), next: () => this.#awaitFarewell() },
@@ -81,7 +90,7 @@ export class Change {
   /** Whether the replica is between its old and its new values. */
   get isUnderWay(): boolean {
     const { state } = this.#machine;
-    return state === 'reloading' || state === 'replacing' || state === 'repairing';
+    return state === 'reloading' || state === 'replacing' || state === 'relaunching' || state === 'repairing';
   }
 
   /** Ends the change if it still waits for its turn. */
@@ -107,7 +116,9 @@ export class Change {
     const values = isCurrent && !this.#isCancelled ? this.reader.findDue(instance) : undefined;
     if (!values) return 'leaving';
 
-    if (this.#failedAttempts?.isDone === false) {
+    const isOnItsOwn = this.#mustRetreatAlone(instance, values);
+    if (isOnItsOwn === undefined) return undefined;
+    if (this.#failedAttempts?.isDone === false && !isOnItsOwn) {
       if (this.#machine.hasLasted(DEADLINES.start.noticeMs.registry))
         this.#notices.sayOnce(`${label} waits with a change, until no other host changes its instance`);
       return undefined;
@@ -116,6 +127,7 @@ export class Change {
     this.#values = values;
     this.#instance = instance;
     this.#before = instance.delivery.values;
+    if (isOnItsOwn) return canReload(instance, values) ? 'reloading' : 'relaunching';
     if (this.#failedAttempts?.error)
       this.#host.say(
         `${label} cannot wait for its turn among the hosts: ${this.#failedAttempts.error.message}`,
@@ -123,6 +135,27 @@ export class Change {
 
     if (this.#heedFailures()) return 'leaving';
     return this.#turn && canReload(instance, values) ? 'reloading' : 'replacing';
+  }
+
+  /** Tells whether the program leaves a trial while the registry can give it neither a turn nor a new entry. Returns `undefined` until that is known. */
+  #mustRetreatAlone({ isRunning, delivery }: Instance, values: ConfigValues): boolean | undefined {
+    if (!isRunning || !hasTrial(delivery.values) || hasTrial(values)) return false;
+
+    const registry = this.#registry.readLatest(DEADLINES.config.registryMs);
+    return registry && !registry.isUsable;
+  }
+
+  #relaunch(): void {
+    this.#host.say(
+      `${this.#replica.label} starts again in its place, to take ${describeVersions(this.#changed)}`,
+    );
+    this.#replica.relaunch();
+  }
+
+  #awaitRelaunch(): ChangeState | undefined {
+    const { instance, isUp, isHeld } = this.#replica;
+    const isOver = isUp || isHeld || instance.awaitsRegistry || this.#isCancelled;
+    return isOver || this.#machine.hasLasted(DEADLINES.restart.timeoutMs) ? 'leaving' : undefined;
   }
 
   /** Refuses the values and returns true if they have failed with the same code on any host, have not worked here, and this instance has something to lose. */
@@ -183,6 +216,7 @@ export class Change {
     const restart = this.#restart as Restart;
     if (restart.harm) this.#fail(restart.harm);
     else if (this.reader.isWithdrawn(this.#values, this.#before)) restart.abandon();
+    else if (this.#mustRetreatAlone(this.#instance, this.#values)) restart.abandon();
 
     if (!restart.isDone) return undefined;
     return restart.error ? 'recovering' : 'leaving';

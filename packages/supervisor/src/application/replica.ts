@@ -170,10 +170,17 @@ export class Replica {
     this.instance.stop({ cause: 'command' });
   }
 
+  /** Starts the program again at the same address, so that neither the registry nor the callers have to hear of it. */
+  relaunch(): void {
+    this.#renews = true;
+    this.instance.handOver();
+  }
+
   /** Stops the replica for good. Only the first call counts. */
   stop(stop: Stop): void {
     if (this.#isStopRequested) return;
     this.#isStopRequested = true;
+    this.instance.cancelHandover();
     this.instance.stop(stop);
     this.#loop.wake();
   }
@@ -227,7 +234,7 @@ export class Replica {
   #startAgain(): void {
     this.#renews = false;
     this.restarts++;
-    this.instance = new Instance(this.#loop, this.#host, this.spec, this.label);
+    this.instance = new Instance(this.#loop, this.#host, this.spec, this.label, this.instance);
     this.start();
   }
 

@@ -53,6 +53,10 @@ export class Entry {
         this.offer = value;
       },
       onTake: (value) => this.#take(value),
+      onLapse: () =>
+        host.say(
+          `${service.key} returns to the promoted ${this.spec.source.join(', ')}, because the registry no longer watches the trial`,
+        ),
       onRefusal: (reason) => {
         if (reason !== this.refusal)
           host.say(`${service.key} does not get the registry's ${this.spec.source.join(', ')}: ${reason}`);

@@ -56,6 +56,8 @@ export const DEADLINES = {
     gatherMs: 200,
     /** A `check` or a `reload` command may run this long. */
     commandMs: 30_000,
+    /** The way back from a trial waits this long for the registry to answer, and asks this often whether that takes instances. */
+    registryMs: 3_000,
     /** A change waits for a starting program to become ready until it has run this long. */
     startingMs: 10_000,
   },

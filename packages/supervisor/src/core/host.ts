@@ -236,6 +236,8 @@ export interface Registry {
   prepare(spec: ServiceSpec): Promise<void>;
   /** Tells whether any member accepts a connection now. */
   isReachable(spec: ServiceSpec): Promise<boolean>;
+  /** Tells within a few seconds whether the registry could list a new instance now. It cannot while it is away, has no leader, or is full. */
+  takesInstances(spec: ServiceSpec): Promise<boolean>;
   createListing(spec: ServiceSpec, id: string): Listing;
   /** Lists who calls whom, including calls that the file does not declare. */
   listCalls(): Promise<readonly Call[]>;
@@ -272,6 +274,8 @@ export type Following = {
   onOffer(value: ConfigValue): void;
   /** The value is to be used, and any offer is withdrawn. */
   onTake(value: ConfigValue): void;
+  /** The registry no longer watches the value on trial. The promoted value follows, also if the registry is away. */
+  onLapse(): void;
   /** The registry refuses the subscription, which is tried again, or has only an older value. */
   onRefusal(reason: string): void;
 };

@@ -20,6 +20,7 @@ import { StateMachine } from '../core/state-machine.ts';
 import { OwnRequests } from '../evidence/own-requests.ts';
 import { needsSampler, Sampler } from '../evidence/sampler.ts';
 import { HealthMonitor } from './health-monitor.ts';
+import type { InstanceState } from './instance-state.ts';
 import { Registration } from './registration.ts';
 import {
   chooseGraceMs,
@@ -43,36 +44,6 @@ export type Delivery = {
   /** Whether the values are on trial, or have yet to show that they work. A crash is then put down to them. */
   readonly isOnProbation: boolean;
 };
-
-/** An instance passes these states in this order, and skips those that do not apply. */
-type InstanceState =
-  /** The instance is listed as `starting`, so that calls wait for it. Its program waits for `start`. */
-  | 'pending'
-  /** The program runs, and is not ready yet. */
-  | 'starting'
-  /** The program has become ready, and the registry knows. */
-  | 'serving'
-  /** Callers are being told of the stop. */
-  | 'draining'
-  /** The signal is held back for the requests in flight. */
-  | 'finishing'
-  /** Some requests have outlasted that wait. Their proxies are being told, so that the clients get an error. */
-  | 'cutting'
-  /** The program has had its signal, and its grace period runs. */
-  | 'terminating'
-  /** The program has exited. Other processes of its group may be left, as the server is when npm exits. */
-  | 'exited'
-  /** Those processes have had their signal, and their grace period runs. */
-  | 'terminatingLeftovers'
-  /** A grace period has run out for a program that may be a database. Its group has had SIGINT, and a last grace period runs. */
-  | 'interrupting'
-  /** A grace period has run out, and the whole group has had SIGKILL. No other state sends that signal. */
-  | 'killing'
-  /** No process is left. An instance that has failed stays listed as `down` until `stop`. */
-  | 'ended'
-  /** The instance is being deregistered. */
-  | 'leaving'
-  | 'gone';
 
 /** One run of a program as an instance of a service, from its first listing until nothing of it is left. */
 export class Instance {
@@ -102,6 +73,8 @@ export class Instance {
   readonly #registration: Registration;
   readonly #machine: StateMachine<InstanceState>;
   readonly #usage: Poll<PortUsage>;
+  /** The port that the service or the predecessor prescribes. */
+  readonly #givenPort: number | undefined;
   #port: Task<number> | undefined;
   #probe: Probe | undefined;
   #monitor: HealthMonitor | undefined;
@@ -120,14 +93,17 @@ export class Instance {
   #wasUnhealthy = false;
 
   /** Lists the instance as `starting`. The registry must have prepared `spec`. `label` names the instance in the output. */
-  constructor(loop: MainLoop, host: Host, spec: ServiceSpec, label = spec.key) {
+  constructor(loop: MainLoop, host: Host, spec: ServiceSpec, label = spec.key, predecessor?: Instance) {
+    const former = predecessor && predecessor.#registration.handover === 'leaving' ? predecessor : undefined;
     this.spec = spec;
-    this.id = spec.id ?? host.createId(spec);
+    this.id = former?.id ?? spec.id ?? host.createId(spec);
+    this.#givenPort = former?.port ?? spec.port;
     this.#loop = loop;
     this.#host = host;
     this.#label = label;
     this.#notices = new Notices(host.say);
-    this.#registration = new Registration(loop, host, spec, this.id);
+    this.#registration = former ? former.#registration : new Registration(loop, host, spec, this.id);
+    if (former) this.#registration.handover = 'starting';
     this.#usage = new Poll(loop, () => host.ports.inspect(this.#findListeningPort()));
     this.#machine = new StateMachine<InstanceState>(loop, 'pending', {
       pending: { next: () => this.#awaitStart() },
@@ -234,7 +210,7 @@ export class Instance {
     if (this.#port || this.#stop) return;
     this.delivery = delivery;
     this.#replacesWorking = replacesWorking;
-    const { port } = this.spec;
+    const port = this.#givenPort;
     this.#port = this.#loop.track(port === undefined ? this.#host.ports.reserve() : Promise.resolve(port));
   }
 
@@ -259,6 +235,20 @@ export class Instance {
     this.#stop = stop;
     this.#wasStoppedAlive = !this.ending;
     this.#loop.wake();
+  }
+
+  /** Ends the program without a drain, and keeps its id, its port and its entry for the instance that names this one as its predecessor. */
+  handOver(): void {
+    this.#registration.handover = 'leaving';
+    this.#skipsWaits = true;
+    this.stop({ cause: 'command', hasSuccessor: true });
+  }
+
+  /** Deregisters an instance that was handed over, because it gets no successor after all. */
+  cancelHandover(): void {
+    if (this.#registration.handover !== 'leaving') return;
+    this.#registration.handover = undefined;
+    this.#registration.remove();
   }
 
   /** Acts on a further signal during a stop: the program is signalled at once. SIGINT, the second Ctrl-C, also cuts its grace period short. */

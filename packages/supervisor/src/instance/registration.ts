@@ -8,6 +8,8 @@ import type { Stop } from './stop.ts';
 export class Registration {
   /** Whether callers may have been sent to the instance. */
   hasOfferedCalls = false;
+  /** The entry stays as it is while its instance is `leaving` it to a successor, and while that successor is `starting`. */
+  handover: 'leaving' | 'starting' | undefined;
 
   readonly #loop: MainLoop;
   readonly #host: Host;
@@ -38,11 +40,11 @@ export class Registration {
   }
 
   get isDrained(): boolean {
-    return this.#drain?.isDone === true;
+    return this.handover === 'leaving' || this.#drain?.isDone === true;
   }
 
   get isRemoved(): boolean {
-    return this.#removal?.isDone === true;
+    return this.handover === 'leaving' || this.#removal?.isDone === true;
   }
 
   /** Whether the registry refused connections at the drain or the removal. */
@@ -52,6 +54,9 @@ export class Registration {
 
   /** Sends the state if it has changed, or was refused. A reason alone is no change, because it may differ at every check, and every write wakes all callers. */
   publish(state: ListingState): void {
+    if (this.handover && state.status === 'starting') return;
+    if (this.handover === 'starting') this.handover = undefined;
+
     const last = this.#state;
     const isSame = last?.status === state.status && last.health === state.health && last.url === state.url;
     const isRetryDue =
@@ -73,6 +78,8 @@ export class Registration {
   }
 
   drain({ cause, stopsRegistry, hasSuccessor = false }: Stop): void {
+    if (this.handover === 'leaving') return;
+
     const asksCallers = this.hasOfferedCalls && !stopsRegistry;
     const timeoutMs = asksCallers ? DEADLINES.stopBy[cause].drainMs : 0;
     // The clients of a database connect again at once, and would hold up its stop.
@@ -87,11 +94,11 @@ export class Registration {
   }
 
   announceCut(): void {
-    void this.#listing.announceCut();
+    if (this.handover !== 'leaving') void this.#listing.announceCut();
   }
 
   remove(): void {
-    if (this.#removal) return;
+    if (this.#removal || this.handover === 'leaving') return;
     this.#removal = this.#loop.track(this.#listing.close());
     this.#checkReachability();
   }

@@ -63,7 +63,7 @@ export class Server {
   }
 
   dropReaders(): void {
-    for (const reader of [...this.readers]) reader.loseConnection();
+    for (const reader of [...this.readers]) reader.loseConnection('dropped');
   }
 
   #queryPeers(question: Uint8Array) {
@@ -121,7 +121,7 @@ export class Cluster {
   }
 
   get isHealthy(): boolean {
-    return this.servers.every((server) => server.isServed());
+    return this.#world.nowMs >= this.store.fullUntilMs && this.servers.every((server) => server.isServed());
   }
 
   /** Prefers the leader. */
@@ -157,6 +157,11 @@ export class Cluster {
     if (server === this.leader) server.leadsUntilMs = world.nowMs + STEP_DOWN_MS;
     this.#review();
     world.after(forMs, () => this.#review());
+  }
+
+  fill(forMs: number): void {
+    this.#world.note(`the store is full for ${forMs} ms`);
+    this.store.fullUntilMs = this.#world.nowMs + forMs;
   }
 
   restartAll(afterMs: number): void {

@@ -62,13 +62,17 @@ export const REFUSAL_EXCUSES: Excuses<Overruled> = {
   stranded: isStranded,
 };
 
+/** Whether the reader's server or the leader has failed since the harm, so that the evidence may have gone with it. */
+const wasUnwitnessed = ({ reader, atMs, leaderlessAtMs }: Incident & { readonly leaderlessAtMs: number }) =>
+  Math.max(leaderlessAtMs, reader.droppedAtMs, reader.lastServer?.awayUntilMs ?? -1) >= atMs;
+
 export const HARM_EXCUSES: Excuses<
   Overruled & { readonly generation: number; readonly leaderlessAtMs: number }
 > = {
   'by-hand': wasEndedByHand,
   hidden: ({ isHidden }) => isHidden,
   'no-instance': ({ reader, poison }) => poison === 'erring' && reader.program.service === undefined,
-  'hung-in-an-outage': ({ poison, atMs, leaderlessAtMs }) => poison === 'hanging' && leaderlessAtMs >= atMs,
+  unwitnessed: (it) => wasUnwitnessed(it) && (it.change.triedAtMs ?? -1) > it.atMs,
   restored: wasRestored,
 };
 

@@ -81,7 +81,7 @@ export class Fleet {
 
     this.#world.note(`${reader.id} is offline for ${ms} ms`);
     reader.offlineUntilMs = this.#world.nowMs + ms;
-    reader.loseConnection();
+    reader.loseConnection('lost');
   }
 
   #run(program: Program): void {

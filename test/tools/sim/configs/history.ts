@@ -2,7 +2,7 @@
 import { utf8Text } from '@muster/base';
 import type { ConfigLayer } from '@muster/contract';
 import type { Event } from '@muster/kv';
-import type { Progress } from '../../../../packages/configs/src/progress/progress.ts';
+import { isOpen, type Progress } from '../../../../packages/configs/src/progress/progress.ts';
 import type { Proposal, Version } from '../../../../packages/configs/src/store/records.ts';
 import type { SimReader } from './reader.ts';
 import type { Poison, World } from './world.ts';
@@ -21,6 +21,10 @@ export type ChangeHistory = {
   /** When it was first tried or promoted. */
   releasedAtMs: number | undefined;
   promotedAt: { readonly revision: number; readonly generation: number } | undefined;
+  /** When its fuse was deleted while it was open. The write that ends it in the usual way may do that too. */
+  stoppedAt: { readonly revision: number; readonly generation: number } | undefined;
+  /** When a reader last took its value on trial. */
+  triedAtMs: number | undefined;
   readonly refusals: Incident[];
   readonly harms: Incident[];
 };
@@ -49,7 +53,9 @@ export class History {
 
   /** Returns the change whose progress the event has written, if it is such an event. */
   take({ type, kv }: Event, generation: number): ChangeHistory | undefined {
-    const [, kind, id = ''] = /\/live\/(changes|progress|heads)\/(.*)$/.exec(utf8Text(kv.key)) ?? [];
+    const [, kind, id = ''] = /\/live\/(changes|progress|heads|fuses)\/(.*)$/.exec(utf8Text(kv.key)) ?? [];
+    if (type === 'delete' && id.endsWith('/open'))
+      this.#stop(id.slice(0, -'/open'.length), kv.modRevision, generation);
     if (type !== 'put' || kind === undefined) return undefined;
 
     const record = JSON.parse(utf8Text(kv.value));
@@ -61,8 +67,22 @@ export class History {
     return change;
   }
 
+  #stop(id: string, revision: number, generation: number): void {
+    const change = this.changes.get(id);
+    if (!change?.progress || !isOpen(change.progress)) return;
+
+    this.#world.note(`== ${change.proposal.layers.map(nameVersion).join(', ')}: its fuse is deleted`);
+    change.stoppedAt = { revision, generation };
+  }
+
   #begin(proposal: Proposal, generation: number): void {
-    const unknown = { progress: undefined, releasedAtMs: undefined, promotedAt: undefined };
+    const unknown = {
+      progress: undefined,
+      releasedAtMs: undefined,
+      promotedAt: undefined,
+      stoppedAt: undefined,
+      triedAtMs: undefined,
+    };
     const change = {
       ...unknown,
       proposal,
@@ -87,6 +107,8 @@ export class History {
     this.#world.note(`== ${layers}: ${state} ${step} ${done ? 'done ' : ''}[${names}] ${reason}`);
 
     const isNewlyPromoted = state === 'promoted' && change.progress?.state !== 'promoted';
+    const wasStopped = change.stoppedAt?.generation === generation && change.stoppedAt.revision < revision;
+    if (isNewlyPromoted && wasStopped) this.#world.fail('stopped', `${layers} is promoted`);
     if (isNewlyPromoted) change.promotedAt = { revision, generation };
     if (state === 'trial' || state === 'promoted') change.releasedAtMs ??= this.#world.nowMs;
     change.step = Math.max(change.step, step);

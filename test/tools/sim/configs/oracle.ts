@@ -6,6 +6,7 @@ import {
   AGREEMENT_EXCUSES,
   CONFIRMATION_EXCUSES,
   HARM_EXCUSES,
+  LIMITS,
   REFUSAL_EXCUSES,
   SHARE_EXCUSES,
 } from './excuses.ts';
@@ -56,6 +57,17 @@ export class Oracle {
     const { nowMs } = this.#world;
     if (change.releasedAtMs === nowMs) this.#checkRefusals(change);
     if (change.promotedAt?.revision === event.kv.modRevision) this.#checkHarms(change);
+    if (change.progress?.state === 'rolled-back') this.#checkBlame(change);
+  }
+
+  /** Looks for a reader that keeps a value on trial, although it hears nothing and has had the time to take another. */
+  checkLeases(): void {
+    for (const reader of this.living) {
+      const { used, heardAtMs, hungUntilMs, program, stance } = reader;
+      const dueMs = Math.max(heardAtMs + LIMITS.returnMs, hungUntilMs) + program.workMs;
+      if (used?.tag.startsWith('t') && stance !== 'refused' && this.#world.nowMs > dueMs)
+        this.#world.fail('lease', `${reader.id} still has ${used.json}`);
+    }
   }
 
   /** The events up to `revision` have been checked before. */
@@ -81,6 +93,7 @@ export class Oracle {
     this.#values.set(versions, value.json);
 
     for (const change of this.#listUnpromoted(value)) {
+      change.triedAtMs = this.#world.nowMs;
       if (change.releasedAtMs === undefined)
         this.#world.fail(
           'refusal',
@@ -182,6 +195,17 @@ export class Oracle {
           'harm',
           `${nameChange(change)} is promoted, although it has harmed ${harm.reader.id}`,
         );
+  }
+
+  #checkBlame(change: ChangeHistory): void {
+    const { reason = '' } = change.progress ?? {};
+    const [, name] =
+      /^(?:\w+\/|the reader )([\w-]+).* (?:lost its connection|did not confirm)/.exec(reason) ?? [];
+    const sinceMs = Math.max(0, change.startedAtMs - LIMITS.silentMs);
+    const hasFailed = ({ program, crashedAtMs = 0, hungUntilMs, offlineUntilMs }: SimReader) =>
+      program.name === name && Math.max(crashedAtMs, hungUntilMs, offlineUntilMs) > sinceMs;
+
+    if (name !== undefined && !this.readers.some(hasFailed)) this.#world.fail('blameless', reason);
   }
 
   #checkShare(change: ChangeHistory, taker: SimReader): void {

@@ -1,5 +1,11 @@
 /** A program that follows configurations as the SDK or `musterd run` does, and that crashes, hangs, refuses and leaves. */
-import type { Follower, Instruction, Selection } from '@muster/configs';
+import {
+  type Departure,
+  type Follower,
+  type Instruction,
+  type Selection,
+  TRIAL_LEASE_MS,
+} from '@muster/configs';
 import type { AnswerFrame, ConfigLayer } from '@muster/contract';
 import type { Cluster, Server } from './cluster.ts';
 import type { Poison, World } from './world.ts';
@@ -58,6 +64,12 @@ export class SimReader {
   /** Since when it has had its connection, and when it lost the last one. */
   connectedAtMs: number | undefined;
   lostAtMs: number | undefined;
+  /** When it last got anything from a server. */
+  heardAtMs = 0;
+  /** When a server last failed it. */
+  droppedAtMs = -1;
+  /** When it crashed. */
+  crashedAtMs: number | undefined;
   /** The last server that has known it. */
   lastServer: Server | undefined;
   /** Until when it can reach no server, and until when it reads nothing. */
@@ -72,6 +84,11 @@ export class SimReader {
   #busyUntilMs = 0;
   /** Work on an instruction is dropped when a later one of its kind has come. */
   #latest: { take?: Instruction; offer?: Instruction } = {};
+  /** The step that leads back from a trial, and the latest frame of a value on trial. */
+  #returnToPromoted: (() => void) | undefined;
+  #lease: object | undefined;
+  /** The value on trial that the present connection has brought, and the last answer to it. */
+  #trial: { readonly tag: string; state?: AnswerFrame['state'] } | undefined;
 
   constructor(world: World, cluster: Cluster, program: Program, id: string, events: ReaderEvents) {
     this.#world = world;
@@ -99,22 +116,25 @@ export class SimReader {
 
     this.#world.note(`${this.id} ${departure === 'left' ? 'stops' : 'crashes'}`);
     this.endedAtMs = this.#world.nowMs;
+    if (departure === 'lost') this.crashedAtMs = this.endedAtMs;
     this.#close(departure);
     this.#events.onEnd(this);
   }
 
-  loseConnection(): void {
+  loseConnection(departure: Departure): void {
     if (!this.#link) return;
 
-    this.#close('lost');
+    if (departure === 'dropped') this.droppedAtMs = this.#world.nowMs;
+    this.#close(departure);
     const { first, most } = RECONNECT_MS;
     const backoffMs = Math.min(most, first * 2 ** this.#failures++);
     this.#world.after(this.#world.prng.int(1, backoffMs), () => this.#connect());
   }
 
-  #close(departure: 'left' | 'lost'): void {
+  #close(departure: Departure): void {
     const link = this.#link;
     this.#link = undefined;
+    this.#trial = undefined;
     if (this.connectedAtMs !== undefined) this.lostAtMs = this.#world.nowMs;
     this.connectedAtMs = undefined;
 
@@ -131,10 +151,10 @@ export class SimReader {
     const server = world.prng.pick(serving.length > 0 ? serving : this.#cluster.servers);
     const link: Link = { server, toServer: world.createPipe() };
     this.#link = link;
-    if (serving.length === 0 || world.nowMs < this.offlineUntilMs) return this.loseConnection();
+    if (serving.length === 0 || world.nowMs < this.offlineUntilMs) return this.loseConnection('lost');
 
     server.readers.add(this);
-    const drop = () => this.#link === link && this.loseConnection();
+    const drop = () => this.#link === link && this.loseConnection('dropped');
     link.toServer(() => void (server.isAlive && this.#subscribe(link, drop).catch(drop)));
   }
 
@@ -181,9 +201,46 @@ export class SimReader {
   }
 
   #receive(link: Link, instruction: Instruction, generation: number): void {
-    const world = this.#world;
     if (this.#link !== link) return;
 
+    const { step, tag, isTrial } = instruction;
+    this.heardAtMs = this.#world.nowMs;
+    if (step === 'offer') return this.#obey(instruction, generation);
+
+    this.#renewLease(step === 'keep' ? this.used?.tag.startsWith('t') === true : isTrial);
+    if (this.#trial?.tag === tag) return this.#trial.state && this.#answer(instruction, this.#trial.state);
+
+    this.#trial = isTrial ? { tag } : undefined;
+    if (!isTrial) this.#returnToPromoted = this.#findWayBack(instruction, generation);
+    this.#obey(instruction, generation);
+  }
+
+  #findWayBack(instruction: Instruction, generation: number): (() => void) | undefined {
+    const kept = this.used;
+    if (instruction.step === 'take') return () => this.#obey(instruction, generation);
+    if (!kept || kept.tag.startsWith('t')) return this.#returnToPromoted;
+
+    return () => this.#work(instruction, 'take', () => this.#take(kept, false));
+  }
+
+  /** Does what the SDK's `ReaderFeed` does. A reader that hangs reads its input before it gives up. */
+  #renewLease(isTrial: boolean): void {
+    const lease = isTrial ? {} : undefined;
+    this.#lease = lease;
+    if (!lease) return;
+
+    const lapse = () => {
+      if (this.#lease !== lease || !this.isAlive) return;
+
+      this.#world.note(`${this.id} gives up its trial`);
+      this.#returnToPromoted?.();
+      this.loseConnection('dropped');
+    };
+    this.#world.after(TRIAL_LEASE_MS.ttl, () => this.#enqueue(lapse));
+  }
+
+  #obey(instruction: Instruction, generation: number): void {
+    const world = this.#world;
     const { step, tag, layers, revision } = instruction;
     const value = { json: instruction.value.json, layers, tag, generation, revision };
     world.note(`${this.id} gets ${step}${instruction.isTrial ? ' on trial' : ''} ${value.json}`);
@@ -259,6 +316,8 @@ export class SimReader {
   }
 
   #answer({ tag }: { readonly tag: string }, state: AnswerFrame['state']): void {
+    if (this.#trial?.tag === tag) this.#trial.state = state;
+
     const link = this.#link;
     link?.toServer(() => link.server.isAlive && link.follower?.answer({ tag, state }));
   }

@@ -53,6 +53,7 @@ class Run {
     await this.#writeAll();
     this.#backup = this.#cluster.store.backUp();
     this.#fleet.start();
+    this.#watchLeases();
     await world.sleep(1000);
 
     // Each seed has its own mixture, because some faults hide the effects of others.
@@ -67,6 +68,11 @@ class Run {
     await this.#checkAgreement(true);
     await this.#writeAll();
     await this.#checkAgreement(false);
+  }
+
+  #watchLeases(): void {
+    this.#oracle.checkLeases();
+    this.#world.after(1000, () => this.#watchLeases());
   }
 
   #listChanges(): (() => void)[] {
@@ -145,7 +151,18 @@ class Run {
         for (const reader of server.readers) if (prng.chance(0.3)) fleet.disconnect(FAULT_MS, reader);
         cluster.crash(server, FAULT_MS);
       },
+      // A reader stops in order when its server can no longer hear that.
+      () => {
+        const reader = fleet.pick();
+        const server = reader?.lastServer;
+        if (!server) return;
+
+        cluster[prng.pick(['crash', 'cutOff'] as const)](server, drawMs());
+        server.dropReaders();
+        reader.end('left');
+      },
       () => cluster.restartAll(drawMs()),
+      () => cluster.fill(drawMs()),
       backUpOrRestore,
       writeDirectly,
       () => fleet.pick()?.end(prng.pick(['left', 'lost'])),

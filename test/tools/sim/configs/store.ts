@@ -21,6 +21,8 @@ class Model extends EtcdModel {
 export class SimStore {
   /** Counts the restores. */
   generation = 0;
+  /** Until when the alarm NOSPACE refuses the servers' puts. */
+  fullUntilMs = -1;
   model: Model;
   readonly #world: World;
   readonly #onEvent: (event: Event) => void;
@@ -108,7 +110,13 @@ export class SimStore {
       };
     };
 
-    const calls = { range: relay(model.range), txn: relay(model.txn), put: relay(model.put) };
+    const txn: EtcdApi['txn'] = async (request) => {
+      const needsRoom = request.success.some(({ type }) => type === 'put');
+      if (needsRoom && world.nowMs < this.fullUntilMs) throw new KvError('NO_SPACE');
+      return model.txn(request);
+    };
+
+    const calls = { range: relay(model.range), txn: relay(txn), put: relay(model.put) };
     return { ...calls, deleteRange: relay(model.deleteRange), watch } as EtcdApi;
   }
 

@@ -64,6 +64,10 @@ export class SimulatedRegistry implements Omit<Registry, 'followConfig' | 'takeT
     return this.#world.answer(this.#state !== 'refusing');
   }
 
+  takesInstances(): Promise<boolean> {
+    return this.#world.answer(this.isUp);
+  }
+
   createListing(_: ServiceSpec, id: string): Listing {
     this.#world.check(this.listings.get(id)?.isClosed !== false, 'exclusive', `${id} is listed twice`);
     const listing = new SimulatedListing(this.#world, this, id);

@@ -1,5 +1,5 @@
 /** Encodes `config` frames. Clients that are told the same share the bytes. */
-import type { Instruction } from '@muster/configs';
+import { type Instruction, TRIAL_LEASE_MS } from '@muster/configs';
 import type { ConfigFrame } from '@muster/contract';
 
 const encodings = new WeakMap<Instruction, Map<string, Buffer>>();
@@ -31,7 +31,7 @@ function formatMembers(instruction: Instruction): string {
     ...(version !== undefined && { version }),
     layers,
     ...(value.isSecret && { secret: true }),
-    ...(isTrial && { trial: true }),
+    ...(isTrial && { trial: true, ttlMs: TRIAL_LEASE_MS.ttl }),
     ...(needsEvidence && { needsEvidence }),
     ...(reason !== undefined && { reason }),
     ...(reuse && { reuse }),

@@ -132,7 +132,7 @@ export class ConfigSubscriptions {
   }
 
   #end(id: string, error: KvError): void {
-    this.#byId.get(id)?.follower.close('lost');
+    this.#byId.get(id)?.follower.close('dropped');
     this.#forget(id);
     if (error.code === 'FOREIGN_EPOCH') this.#hooks.onReplaced();
     else this.#hooks.send({ t: 'end', id, problem: toProblem(error) });

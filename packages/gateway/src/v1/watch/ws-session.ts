@@ -537,7 +537,8 @@ export class WsSession {
     this.#early = [];
     this.#earlyShare.hold(0);
     this.#self.close(isLost);
-    this.#configs.close(isLost ? 'lost' : 'left');
+    const loss = this.#closeTimer === undefined ? 'lost' : 'dropped';
+    this.#configs.close(isLost ? loss : 'left');
     for (const subscription of this.#subscriptions.values()) subscription.close();
     this.#subscriptions.clear();
     for (const timer of [this.#heartbeat, this.#bookmarkTimer, this.#closeTimer]) {

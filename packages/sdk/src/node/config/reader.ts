@@ -2,9 +2,10 @@ import { deferred, sleep } from '@muster/base';
 import { type AnswerFrame, type ConfigSelection, parseAnyNames } from '@muster/contract';
 import type { Client } from '../../client.ts';
 import { checkValue } from '../../config/check-value.ts';
-import { ConfigFeed, type ConfigStep, type ConfigValue } from '../../config/config-feed.ts';
+import type { ConfigStep, ConfigValue } from '../../config/config-feed.ts';
 import { readEarlierValues } from '../../config/earlier-values.ts';
 import { describeInvalid, type LiveConfig } from '../../config/live-config.ts';
+import { ReaderFeed } from '../../config/reader-feed.ts';
 import { closedError, MusterError } from '../../core/errors.ts';
 import type { Logger } from '../../core/events.ts';
 import { CACHE_FALLBACK_MS, CONFIG_PROGRESS_MS, CONFIG_REASON_CHARS_MAX } from '../../core/limits.ts';
@@ -36,6 +37,7 @@ type Answer = Pick<AnswerFrame, 'state' | 'reason' | 'ignored'>;
 type Verdict<T> = { readonly value: T; readonly ignored: readonly string[] } | { readonly reason: string };
 
 const LOST = 'it is missing since the registry was wiped or restored: write it again';
+const LAPSED = 'the registry no longer watches the value on trial, so the promoted one is used';
 
 /**
  * Follows configurations for a program, and answers for it. It handles one step at a time. The protocol is by state, so of the
@@ -48,7 +50,7 @@ export class ConfigReader<T> {
   readonly #options: ReaderOptions<T>;
   readonly #names: readonly string[];
   readonly #config: TriedConfig<T>;
-  readonly #feed: ConfigFeed;
+  readonly #feed: ReaderFeed;
   /** It exists while the saved value waits for the registry's first answer. */
   readonly #answered: AbortController | undefined;
   /** The saved value, until it has been tried. */
@@ -68,9 +70,10 @@ export class ConfigReader<T> {
     this.#names = selection.names;
     this.#saved = options.saved;
     this.#config = new TriedConfig(selection.names, options.logger, () => this.close());
-    this.#feed = new ConfigFeed(options.connection, selection, {
+    this.#feed = new ReaderFeed(options.connection, selection, nodeClock, {
       getValue: () => this.#config.source ?? this.#saved,
       onStep: (step) => this.#enqueue(step),
+      onLapse: () => options.logger.warn(`Muster: config/${this.#names}: ${LAPSED}`),
       onFailed: (error) => this.#onFailed(error),
     });
     if (!options.saved) return;

@@ -13,6 +13,7 @@ import type { World } from '../world.ts';
 import type { Write } from './scenario.ts';
 
 const TRIAL_MS = 10_000;
+const LEASE_MS = 8_000;
 const ROLLOUT_LIMIT_MS = 150_000;
 const NOTHING: ConfigValue = { text: undefined, versions: '', isTrial: false, isSecret: false };
 
@@ -90,6 +91,7 @@ export class SimulatedStore {
       for (const subscription of this.#subscriptions) subscription.take = undefined;
       this.publish();
     };
+    this.#watchLeases(world.nowMs);
   }
 
   subscribe(name: string, following: Following): SimulatedSubscription {
@@ -160,6 +162,20 @@ export class SimulatedStore {
     const { nowMs, prng, clock } = this.#world;
     this.#lastDeliveryAtMs = Math.max(this.#lastDeliveryAtMs + 0.125, nowMs + prng.int(1, 40));
     clock.schedule(this.#lastDeliveryAtMs - nowMs, () => subscription.isClosed || receive());
+  }
+
+  /** Does what the SDK does for a reader on trial that hears nothing from the registry. */
+  #watchLeases(upAtMs: number): void {
+    const { nowMs, clock } = this.#world;
+    const hasLapsed = !this.#registry.isUp && nowMs - upAtMs >= LEASE_MS;
+    for (const subscription of this.#subscriptions) {
+      if (!hasLapsed || !subscription.take?.isTrial) continue;
+
+      const take = { ...(this.promoted.get(subscription.name) ?? NOTHING) };
+      subscription.take = take;
+      this.#deliver(subscription, () => subscription.following.onTake(take));
+    }
+    clock.schedule(1000, () => this.#watchLeases(this.#registry.isUp ? nowMs : upAtMs));
   }
 
   #drive(rollout: Rollout): void {
