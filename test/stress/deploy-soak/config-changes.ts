@@ -14,42 +14,33 @@ const KINDS = [
   { kind: 'urgent', now: true, delayMs: 200, expected: 'promoted' },
 ] as const;
 
-/** An instance that stops while its member is away cannot say goodbye, and a trial must take that for a crash. */
-const LOST_READER = /no longer connected to any server/;
-
 /** A caller that lasts through the soak, with the numbers of the changes that it has used. */
-type Reader = { readonly changes: readonly number[] };
+type Reader = { readonly name: string; readonly changes: readonly number[] };
 
 export class ConfigChanges {
   readonly counts = { tried: 0, invalid: 0, urgent: 0 };
   readonly #muster: Client;
   readonly #readers: readonly Reader[];
-  readonly #countRestarts: () => number;
   #number = 0;
-  #promoted = 0;
 
-  /** `countRestarts` returns a number that grows whenever a member is restarted. */
-  constructor(muster: Client, readers: readonly Reader[], countRestarts: () => number) {
+  constructor(muster: Client, readers: readonly Reader[]) {
     this.#muster = muster;
     this.#readers = readers;
-    this.#countRestarts = countRestarts;
   }
 
-  /** Makes one change. All readers must end with the latest promoted one, and none may use an invalid one. */
+  /** Makes one change. All readers must end with a valid one, and none may use an invalid one. */
   async runNext(): Promise<void> {
     const { kind, now, delayMs, expected } = KINDS[this.#number % KINDS.length] as (typeof KINDS)[number];
     const change = ++this.#number;
-    const restartsBefore = this.#countRestarts();
-    const { state, reason = '' } = await this.#set(JSON.stringify({ change, delayMs }), now);
+    const { state, reason } = await this.#set(JSON.stringify({ change, delayMs }), now);
     note(`the ${kind} change ${change} of the configuration is ${state}`);
-    const hasLostReader = LOST_READER.test(reason) && this.#countRestarts() > restartsBefore;
-    assert.equal(state, hasLostReader ? 'rolled-back' : expected, reason);
-    if (state === expected) this.counts[kind]++;
+    assert.equal(state, expected, reason);
 
-    if (state === 'promoted') this.#promoted = change;
-    await until(() => this.#readers.every(({ changes }) => (changes.at(-1) ?? 0) === this.#promoted));
-    const users = this.#readers.filter(({ changes }) => changes.includes(change));
-    if (state === 'refused') assert.deepEqual(users, []);
+    if (state === 'promoted')
+      await until(() => this.#readers.every(({ changes }) => changes.at(-1) === change));
+    else
+      for (const { name, changes } of this.#readers) assert.ok(!changes.includes(change), `${name} used it`);
+    this.counts[kind]++;
   }
 
   /** A change that meets an election is sent again. */

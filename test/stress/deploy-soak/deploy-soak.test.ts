@@ -198,8 +198,7 @@ test('no call fails and no heap grows under deploys, rollouts, changes of config
   const rollouts = new Rollouts(muster, instances);
   await rollouts.deployFirstVersion();
   const { sdk, http, grpc } = await startAllCallers(t, servers);
-  let restarts = 0;
-  const configChanges = new ConfigChanges(muster, sdk, () => restarts);
+  const configChanges = new ConfigChanges(muster, sdk);
   const countAll = () => ({ ...instances.counts, ...rollouts.counts, ...configChanges.counts });
 
   const deploy = async () => {
@@ -222,9 +221,7 @@ test('no call fails and no heap grows under deploys, rollouts, changes of config
     repeat('a deploy', startMs, DEPLOY_EVERY_MS, deploy),
     repeat('a rollout', startMs, DEPLOY_EVERY_MS, () => rollouts.runNext()),
     repeat('a change of configuration', startMs, CONFIG_EVERY_MS, () => configChanges.runNext()),
-    repeat('a restart', startMs, LENGTH_MS / RESTARTS, (number) =>
-      restartMember(cluster, number).finally(() => restarts++),
-    ),
+    repeat('a restart', startMs, LENGTH_MS / RESTARTS, (number) => restartMember(cluster, number)),
     repeat('a write', startMs, WRITE_EVERY_MS, (number) => putKey(lasting, number)),
     repeat('the journal', startMs, 1000, collectGrpcFailures),
     repeat('the journal', startMs, Math.max(15_000, LENGTH_MS / 60), noteProgress),
