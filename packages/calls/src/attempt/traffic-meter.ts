@@ -29,13 +29,13 @@ class Row {
     this.#labels = labels;
   }
 
-  add(status: CallStatus, bin?: number, body?: BodyKind): void {
-    this.#statuses.set(status, (this.#statuses.get(status) ?? 0) + 1);
-    if (bin !== undefined) this.#bins.set(bin, (this.#bins.get(bin) ?? 0) + 1);
+  add(status: CallStatus, bin?: number, body?: BodyKind, times = 1): void {
+    this.#statuses.set(status, (this.#statuses.get(status) ?? 0) + times);
+    if (bin !== undefined) this.#bins.set(bin, (this.#bins.get(bin) ?? 0) + times);
     if (!body) return;
 
     this.#bodies ??= {};
-    this.#bodies[body] = (this.#bodies[body] ?? 0) + 1;
+    this.#bodies[body] = (this.#bodies[body] ?? 0) + times;
   }
 
   toReport(service: string): ReportRow {
@@ -195,12 +195,14 @@ export class TrafficMeter {
     status: CallStatus,
     latencyMs?: number,
     body?: BodyKind,
+    times?: number,
   ): void {
     this.#markDue();
     this.#findOperationRow(operation, undefined, onTrial)?.add(
       status,
       latencyMs && findLatencyBin(latencyMs),
       body,
+      times,
     );
   }
 

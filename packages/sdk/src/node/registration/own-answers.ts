@@ -33,7 +33,7 @@ export function reportOwnAnswers(
 
   const { check } = described;
   const checkPath = check && 'http' in check ? check.http : undefined;
-  const instance = { name: qualifyName(namespace, registration.name), checkPath, counter };
+  const instance = { prefix: `${qualifyName(namespace, registration.name)}@`, checkPath, counter };
   counted.add(instance);
   registration.on('state', ({ state }) => state === 'gone' && counted.delete(instance));
 }

@@ -6,21 +6,24 @@ import { GRPC_STATUSES } from '@muster/calls';
 import type { CallStatus } from '@muster/contract';
 import { readHead } from '../../process/private-names.ts';
 
-export type Answer = {
+/** How an answer has ended: the application has completed it, its client has left, or the server has cut it. */
+type Ending = 'complete' | 'left' | 'cut';
+
+/** The state of an answer at one moment. It refers to nothing that is large. */
+export type Progress = {
   /** It is `undefined` until the server has begun its response. */
   readonly status: CallStatus | undefined;
   /** It is empty if the response has none. */
   readonly contentType: string;
   /** Whether a part of the body has been written. */
   readonly hasData: boolean;
-  /** Whether the application has ended the response, and had not destroyed it before. */
-  readonly isComplete: boolean;
-  /** Whether the connection or the stream is gone. */
-  readonly isCut: boolean;
-  /** Whether it is the client that has cut it, and not the server. */
-  readonly hasClientLeft: boolean;
-  /** Has `listener` called when the answer is complete or cut. */
-  onEnd(listener: () => void): void;
+  readonly ending: Ending | undefined;
+};
+
+export type Answer = {
+  /** Whether the answer has ended already. Otherwise `listener` is called when it does. */
+  hasEnded(listener: () => void): boolean;
+  read(): Progress;
 };
 
 /** With these errors, Node ends the connection of a client that has gone, is too slow, or breaks the protocol. */
@@ -46,128 +49,138 @@ export class Http1Answer implements Answer {
     this.#bytesBefore = request.socket.bytesWritten;
   }
 
+  hasEnded(listener: () => void): boolean {
+    if (this.#response.writableEnded) return true;
+    this.#response.on('close', listener);
+    return false;
+  }
+
+  read(): Progress {
+    return readResponse(this.#response, this.#socket, this.#socket.bytesWritten - this.#bytesBefore);
+  }
+}
+
+/** Node takes the socket from a response that it has sent completely. */
+export const wasSent = (response: ServerResponse): boolean => response.socket === null;
+
+/** `bytes` is how much the response has written, with its head. */
+export function readResponse(response: ServerResponse, socket: Socket, bytes: number): Progress {
+  const head = readHead(response);
+  const framingBytes = head.length + (response.chunkedEncoding ? LAST_CHUNK.length : 0);
+  // A response to a pipelined request may still wait for the socket, and is then taken to have a body.
+  const hasData = bytes === 0 ? response.writableEnded : bytes > framingBytes;
+  return new Http1Progress(head, response.statusCode, hasData, findEnding(response, socket, bytes));
+}
+
+function findEnding(response: ServerResponse, socket: Socket, bytes: number): Ending | undefined {
+  // A framework ends a response even if the handler has destroyed its socket.
+  if (response.writableEnded && (bytes > 0 || !socket.destroyed || wasSent(response))) return 'complete';
+  if (!socket.destroyed) return undefined;
+
+  // An application may destroy a response with the error of another connection.
+  return socket.readableEnded || (!response.errored && hasPeerLeft(socket)) ? 'left' : 'cut';
+}
+
+/** It parses the head only when it is asked. */
+class Http1Progress implements Progress {
+  readonly hasData: boolean;
+  readonly ending: Ending | undefined;
+  readonly #head: string;
+  readonly #statusCode: number;
+
+  constructor(head: string, statusCode: number, hasData: boolean, ending: Ending | undefined) {
+    this.#head = head;
+    this.#statusCode = statusCode;
+    this.hasData = hasData;
+    this.ending = ending;
+  }
+
   get status(): CallStatus | undefined {
-    const response = this.#response;
-    return response.headersSent ? String(response.statusCode) : undefined;
+    return this.#head === '' ? undefined : String(this.#statusCode);
   }
 
   get contentType(): string {
-    const response = this.#response;
-    return String(response.getHeader('content-type') ?? CONTENT_TYPE.exec(readHead(response))?.[1] ?? '');
-  }
-
-  /** A response to a pipelined request may still wait for the socket, and is then taken to have a body. */
-  get hasData(): boolean {
-    const response = this.#response;
-    const bytes = this.#socket.bytesWritten - this.#bytesBefore;
-    if (bytes === 0) return response.writableEnded;
-    return bytes > readHead(response).length + (response.chunkedEncoding ? LAST_CHUNK.length : 0);
-  }
-
-  /** A framework ends a response even if the handler has destroyed its socket. */
-  get isComplete(): boolean {
-    const socket = this.#socket;
-    return this.#response.writableEnded && (!socket.destroyed || socket.bytesWritten > this.#bytesBefore);
-  }
-
-  get isCut(): boolean {
-    return this.#socket.destroyed;
-  }
-
-  /** An application may destroy a response with the error of another connection. */
-  get hasClientLeft(): boolean {
-    return this.#socket.readableEnded || (!this.#response.errored && hasPeerLeft(this.#socket));
-  }
-
-  onEnd(listener: () => void): void {
-    this.#response.on('close', listener);
+    return CONTENT_TYPE.exec(this.#head)?.[1] ?? '';
   }
 }
 
 /** The application writes its answer to an upgrade on the socket itself. That answer is complete with its status. */
 export class UpgradeAnswer implements Answer {
-  status: CallStatus | undefined;
-  readonly contentType = '';
-  readonly hasData = true;
   readonly #socket: Socket;
+  #status: CallStatus | undefined;
   #listener: (() => void) | undefined;
 
   constructor(socket: Socket) {
     this.#socket = socket;
     observeWrites(socket, (chunk) => {
-      this.status = STATUS_LINE.exec(String(chunk.slice(0, 16)))?.[1] ?? '101';
+      this.#status = STATUS_LINE.exec(String(chunk.slice(0, 16)))?.[1] ?? '101';
       this.#listener?.();
     });
   }
 
-  get isComplete(): boolean {
-    return this.status !== undefined;
-  }
-
-  get isCut(): boolean {
-    return this.#socket.destroyed;
-  }
-
-  get hasClientLeft(): boolean {
-    return hasPeerLeft(this.#socket);
-  }
-
-  onEnd(listener: () => void): void {
+  hasEnded(listener: () => void): boolean {
+    if (this.#status !== undefined) return true;
     this.#listener = listener;
     this.#socket.on('close', listener);
+    return false;
+  }
+
+  read(): Progress {
+    const status = this.#status;
+    return { status, contentType: '', hasData: status !== undefined, ending: this.#findEnding() };
+  }
+
+  #findEnding(): Ending | undefined {
+    if (this.#status !== undefined) return 'complete';
+    if (!this.#socket.destroyed) return undefined;
+    return hasPeerLeft(this.#socket) ? 'left' : 'cut';
   }
 }
 
 /** Node's compatibility API answers on the same stream as the `stream` event does. */
 export class Http2Answer implements Answer {
-  hasData = false;
   readonly #stream: ServerHttp2Stream;
+  #hasData = false;
   /** A reset by the client aborts a stream before Node destroys it. The server's own `destroy` does so afterwards. */
   #isDestroyedHere = false;
 
   constructor(stream: ServerHttp2Stream) {
     this.#stream = stream;
-    observeWrites(stream, () => (this.hasData = true));
+    observeWrites(stream, () => (this.#hasData = true));
     stream.on('aborted', () => (this.#isDestroyedHere = stream.destroyed));
   }
 
-  /** gRPC sends its failures with the HTTP status 200, and without `grpc-status` it has failed. */
-  get status(): CallStatus | undefined {
-    const { sentHeaders } = this.#stream;
-    if (!sentHeaders) return undefined;
-
-    const code = this.#grpcCode;
-    if (code !== undefined) return GRPC_STATUSES[Number(code)] ?? 'UNKNOWN';
-    if (!isGrpcType(this.contentType)) return String(sentHeaders[':status'] ?? 200);
-    return this.isComplete ? 'UNKNOWN' : 'OK';
-  }
-
-  get contentType(): string {
-    return String(findHeader(this.#stream.sentHeaders, 'content-type') ?? '');
-  }
-
-  get isComplete(): boolean {
-    const { closed, aborted, rstCode, sentHeaders } = this.#stream;
-    return this.#grpcCode !== undefined || (closed && !aborted && rstCode === 0 && sentHeaders !== undefined);
-  }
-
-  get isCut(): boolean {
-    return this.#stream.destroyed;
-  }
-
-  get hasClientLeft(): boolean {
-    const { errored, rstCode } = this.#stream;
-    return isClientError(errored) || (!this.#isDestroyedHere && LEAVING_CODES.includes(rstCode));
-  }
-
-  get #grpcCode(): unknown {
-    const { sentHeaders, sentTrailers } = this.#stream;
-    return findHeader(sentTrailers, 'grpc-status') ?? findHeader(sentHeaders, 'grpc-status');
-  }
-
-  onEnd(listener: () => void): void {
+  /** Trailers may follow the end of the body. */
+  hasEnded(listener: () => void): boolean {
     this.#stream.on('close', listener);
+    return false;
   }
+
+  read(): Progress {
+    return readStream(this.#stream, this.#hasData, this.#isDestroyedHere);
+  }
+}
+
+export function readStream(stream: ServerHttp2Stream, hasData: boolean, isDestroyedHere: boolean): Progress {
+  const { sentHeaders, sentTrailers } = stream;
+  const contentType = String(findHeader(sentHeaders, 'content-type') ?? '');
+  const code = findHeader(sentTrailers, 'grpc-status') ?? findHeader(sentHeaders, 'grpc-status');
+  const ending = code === undefined ? findStreamEnding(stream, isDestroyedHere) : 'complete';
+
+  let status = sentHeaders && String(sentHeaders[':status'] ?? 200);
+  // gRPC sends its failures with the HTTP status 200, and a call that ends without `grpc-status` has failed.
+  if (code !== undefined) status = GRPC_STATUSES[Number(code)] ?? 'UNKNOWN';
+  else if (isGrpcType(contentType)) status = ending === 'complete' ? 'UNKNOWN' : 'OK';
+  return { status, contentType, hasData, ending };
+}
+
+function findStreamEnding(stream: ServerHttp2Stream, isDestroyedHere: boolean): Ending | undefined {
+  const { destroyed, aborted, rstCode, sentHeaders, errored } = stream;
+  if (!destroyed) return undefined;
+  if (sentHeaders && !aborted && rstCode === 0) return 'complete';
+
+  const isResetByClient = !isDestroyedHere && LEAVING_CODES.includes(rstCode);
+  return isResetByClient || isClientError(errored) ? 'left' : 'cut';
 }
 
 export const isGrpcType = (type: string): boolean =>

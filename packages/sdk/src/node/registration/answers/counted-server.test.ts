@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import http from 'node:http';
 import http2 from 'node:http2';
-import { type AddressInfo, connect, type Server, type Socket } from 'node:net';
+import { type AddressInfo, connect, type Server, Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { AnswerRow } from '../answer-reports.ts';
@@ -20,7 +20,7 @@ async function count(t: TestContext, server: Server, services = ['orders']) {
   const counted = new CountedServer(server);
   const counters = services.map((service) => {
     const counter = new InstanceCounter(service, () => {});
-    counted.add({ name: `default/${service}`, checkPath: '/alive', counter });
+    counted.add({ prefix: `default/${service}@`, checkPath: '/alive', counter });
     return counter;
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -199,4 +199,34 @@ test('a server of two services has each call once in the figures, and splits its
     'GET /carts 200 overlaps',
     'GET /gateway 200 overlaps',
   ]);
+});
+
+test('a very busy server samples its successes, but counts its calls and failures exactly, and all of a trial', (t) => {
+  t.mock.method(performance, 'now', () => 1);
+  const server = http.createServer(({ url }, response) =>
+    response.writeHead(url === '/failing' ? 500 : 204).end(),
+  );
+  const counter = new InstanceCounter('orders', () => {});
+  new CountedServer(server).add({ prefix: 'default/orders@', checkPath: undefined, counter });
+  const socket = new Socket();
+  const countCalls = (times: number) => {
+    for (let at = 0; at < times; at++) {
+      const url = at % 100 === 0 ? '/failing' : `/${at % 2 === 0 ? 'even' : 'odd'}`;
+      const request = Object.assign(new http.IncomingMessage(socket), {
+        method: 'GET',
+        url,
+        httpVersionMajor: 1,
+      });
+      const response = new http.ServerResponse(request);
+      server.emit('request', request, response);
+      response.emit('close');
+    }
+    return Object.fromEntries(counter.take().map(({ operation = '', calls }) => [operation.slice(5), calls]));
+  };
+
+  const { failing, even = 0, odd = 0 } = countCalls(20_000);
+  assert.deepEqual([failing, even + odd], [200, 19_800]);
+  assert.ok(Math.abs(odd - 10_000) < 3000, `${odd} of the successes count as odd`);
+  counter.setTrial({ since: 5, isOnTrial: false });
+  assert.deepEqual(countCalls(1000), { failing: 10, even: 490, odd: 500 });
 });

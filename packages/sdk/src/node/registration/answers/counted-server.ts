@@ -2,120 +2,138 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import type { ServerHttp2Stream } from 'node:http2';
 import type { Server, Socket } from 'node:net';
-import { groupBy } from '@muster/base';
-import { isCheck, Operations, SERVICE_HEADER } from '@muster/calls';
-import { type Answer, Http1Answer, Http2Answer, isGrpcType, UpgradeAnswer } from './answer.ts';
-import { isFromChecker } from './business.ts';
-import type { InstanceCounter, Tally } from './instance-counter.ts';
-import { OpenRequest } from './open-request.ts';
+import { classifyStatus } from '@muster/contract';
+import { Http1Answer, Http2Answer, readResponse, readStream, UpgradeAnswer, wasSent } from './answer.ts';
+import { Exchange, judgeEnded, type RequestHead, type Result } from './exchange.ts';
+import { Sampler } from './sampler.ts';
+import { type CountedInstance, ServerInstances } from './server-instances.ts';
 
-/** One of a server's instances. */
-type Counted = {
-  /** The qualified name of its service, as callers send it. */
-  readonly name: string;
-  /** The path of its own health check. */
-  readonly checkPath: string | undefined;
-  readonly counter: InstanceCounter;
-};
+/** Between two system calls, the processor has forgotten the code that counts. It runs several times faster for this many requests in a row. */
+const BATCH = 128;
+
+type StreamHeaders = IncomingHttpHeaders & { readonly ':method': string; readonly ':path'?: string };
 
 export class CountedServer {
-  readonly #instances = new Set<Counted>();
-  readonly #operations = new Operations();
-  /** Whether each operation is business. `Operations` bounds their number. */
-  readonly #isBusiness = new Map<string, boolean>();
-  /** The paths of the instances' own health checks. */
-  #checkPaths: readonly string[] = [];
-  /** The tallies of the requests that name a service, by the beginning of their `SERVICE_HEADER`. */
-  #named: readonly { readonly prefix: string; readonly tallies: readonly Tally[] }[] = [];
-  /** The tallies of all other requests. */
-  #unnamed: readonly Tally[] = [];
+  readonly #instances = new ServerInstances();
+  /** The requests in flight, and those that have ended since the last batch. */
+  #exchanges: Exchange[] = [];
+  /** The next batch is counted when there are this many exchanges, or when a report is due. */
+  #batchAt = BATCH;
+  readonly #sampler = new Sampler();
+  /** The successes that were skimmed since the last exchange began. */
+  #skimmed = 0;
+  #lastSuccess: { readonly request: RequestHead; readonly result: Result } | undefined;
+  /** All skimmed responses share this listener. */
+  readonly #skimResponse: (this: ServerResponse) => void;
 
   /** A listener for `upgrade` or `stream` would change what the server does, so this replaces its `emit`. */
   constructor(server: Server) {
+    const endSkimmed = (response: ServerResponse) => this.#endSkimmed(response);
+    this.#skimResponse = function () {
+      endSkimmed(this);
+    };
+
     const emit = server.emit as (event: string | symbol, ...values: unknown[]) => boolean;
     server.emit = (event: string | symbol, ...values: unknown[]) => {
-      const request = this.#open(event, values[0], values[1]);
+      const exchange = this.#instances.isEmpty ? undefined : this.#open(event, values[0], values[1]);
       try {
         return emit.call(server, event, ...values);
       } finally {
-        request?.follow();
+        if (exchange) this.#follow(exchange);
       }
     };
   }
 
-  add(instance: Counted): void {
+  add(instance: CountedInstance): void {
+    instance.counter.catchUp = () => this.#countBatch();
     this.#instances.add(instance);
-    this.#arrange();
+    this.#countBatch();
   }
 
-  delete(instance: Counted): void {
+  delete(instance: CountedInstance): void {
     this.#instances.delete(instance);
-    this.#arrange();
+    if (this.#instances.isEmpty) this.#exchanges = [];
+    this.#countBatch();
   }
 
-  /**
-   * A request that names no service is evidence for all services of the server, but only the first has it in its traffic figures.
-   * If the server is several instances of one service, the first of those gets the requests.
-   */
-  #arrange(): void {
-    const instances = [...this.#instances];
-    const firsts = [...groupBy(instances, ({ name }) => name).values()].map(([first]) => first as Counted);
-    this.#named = firsts.map(({ name, counter }) => ({ prefix: `${name}@`, tallies: [counter.overlapping] }));
-    this.#unnamed = firsts.map(({ counter }, at) => (at === 0 ? counter.alone : counter.overlapping));
-
-    // The root is business even if a check asks for it.
-    this.#checkPaths = instances.map(({ checkPath = '/' }) => checkPath).filter((path) => path !== '/');
-  }
-
-  /** Returns `undefined` for any event that is no request, or no business. HTTP/2 emits `request` in addition to `stream`. */
-  #open(event: string | symbol, first: unknown, second: unknown): OpenRequest | undefined {
-    if (event === 'stream') {
-      const headers = second as IncomingHttpHeaders & { ':method': string; ':path'?: string };
-      const isGrpc = isGrpcType(headers['content-type'] ?? '');
-      const operation = this.#findBusiness(headers[':method'], headers[':path'] ?? '', isGrpc, headers);
-      return operation
-        ? this.#begin(new Http2Answer(first as ServerHttp2Stream), operation, headers)
-        : undefined;
-    }
+  /** Returns the exchange that an event begins, unless that is no request or is only skimmed. HTTP/2 emits `request` in addition to `stream`. */
+  #open(event: string | symbol, first: unknown, second: unknown): Exchange | undefined {
+    if (event === 'stream') return this.#openStream(first as ServerHttp2Stream, second as StreamHeaders);
     if (event !== 'request' && event !== 'upgrade') return undefined;
 
     const request = first as IncomingMessage;
+    const response = second as ServerResponse;
     if (request.httpVersionMajor !== 1) return undefined;
-    const { method = '', url = '', headers } = request;
-    const operation = this.#findBusiness(method, url, false, headers);
-    if (!operation) return undefined;
+    if (event === 'request' && !this.#sampler.follows()) return void response.on('close', this.#skimResponse);
 
     const answer =
-      event === 'request'
-        ? new Http1Answer(request, second as ServerResponse)
-        : new UpgradeAnswer(second as Socket);
-    return this.#begin(answer, operation, headers);
+      event === 'request' ? new Http1Answer(request, response) : new UpgradeAnswer(second as Socket);
+    return new Exchange(request.method ?? '', request.url ?? '', request.headers, answer);
   }
 
-  /** Returns the name of a request's operation, if the request is to be counted. */
-  #findBusiness(
-    method: string,
-    path: string,
-    isGrpc: boolean,
-    headers: IncomingHttpHeaders,
-  ): string | undefined {
-    if (this.#unnamed.length === 0 || isFromChecker(method, headers['user-agent'])) return undefined;
-    if (method === 'GET' && this.#checkPaths.includes(path)) return undefined;
+  #openStream(stream: ServerHttp2Stream, headers: StreamHeaders): Exchange | undefined {
+    const { ':method': method, ':path': path = '' } = headers;
+    if (this.#sampler.follows()) return new Exchange(method, path, headers, new Http2Answer(stream));
 
-    const { name } = this.#operations.find(method, path, isGrpc);
-    let isBusiness = this.#isBusiness.get(name);
-    if (isBusiness === undefined) {
-      isBusiness = !isCheck(name);
-      this.#isBusiness.set(name, isBusiness);
+    stream.on('close', () => {
+      const progress = readStream(stream, true, false);
+      const isSuccess =
+        progress.ending === 'complete' && (progress.status === '200' || progress.status === 'OK');
+      if (isSuccess) this.#addSkimmed();
+      else this.#instances.count({ method, path, headers }, judgeEnded(progress), 1);
+    });
+    return undefined;
+  }
+
+  #endSkimmed(response: ServerResponse): void {
+    if (response.statusCode < 400 && wasSent(response)) return this.#addSkimmed();
+
+    // Express keeps the path in `originalUrl` while its routers change `url`.
+    const request: IncomingMessage & { originalUrl?: string } = response.req;
+    const { method = '', url = '', originalUrl: path = url, headers, socket } = request;
+    this.#instances.count({ method, path, headers }, judgeEnded(readResponse(response, socket, 0)), 1);
+  }
+
+  #addSkimmed(): void {
+    if (this.#skimmed++ === 0 && this.#exchanges.length === 0) this.#instances.markDue();
+  }
+
+  #follow(exchange: Exchange): void {
+    exchange.skimmed = this.#skimmed;
+    this.#skimmed = 0;
+    exchange.follow();
+
+    const count = this.#exchanges.push(exchange);
+    if (count === 1) this.#instances.markDue();
+    else if (count >= this.#batchAt) this.#countBatch();
+  }
+
+  /** Skimmed successes count as copies of the next success that was followed, or else of the last. */
+  #countBatch(): void {
+    const nowMs = performance.now();
+    const open: Exchange[] = [];
+    let copies = 0;
+    for (const exchange of this.#exchanges) {
+      copies += exchange.skimmed;
+      exchange.skimmed = 0;
+      const result = exchange.takeResult(nowMs);
+      if (!result || result.status === 'pending') open.push(exchange);
+      if (!result) continue;
+
+      const isSuccess = classifyStatus(result.status) === 'success';
+      const isCounted = this.#instances.count(exchange, result, isSuccess ? 1 + copies : 1);
+      if (!isSuccess || !isCounted) continue;
+      copies = 0;
+      this.#lastSuccess = { request: exchange, result };
     }
-    return isBusiness ? name : undefined;
-  }
+    copies += this.#skimmed;
+    if (copies > 0 && this.#lastSuccess)
+      this.#instances.count(this.#lastSuccess.request, this.#lastSuccess.result, copies);
 
-  /** A header that names another service was meant for a proxy in front of this server, which has passed it on. */
-  #begin(answer: Answer, operation: string, headers: IncomingHttpHeaders): OpenRequest {
-    const header = headers[SERVICE_HEADER];
-    const named =
-      typeof header === 'string' ? this.#named.find(({ prefix }) => header.startsWith(prefix)) : undefined;
-    return new OpenRequest(answer, operation, named?.tallies ?? this.#unnamed);
+    this.#skimmed = 0;
+    this.#exchanges = open;
+    this.#batchAt = 2 * open.length + BATCH;
+    this.#sampler.update(nowMs, this.#instances.hasTrial);
+    if (open.length > 0) this.#instances.markDue();
   }
 }

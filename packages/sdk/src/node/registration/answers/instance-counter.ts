@@ -1,42 +1,40 @@
-/** Counts the answers of one registered instance, for its reports. */
-import { type BodyKind, TrafficMeter } from '@muster/calls';
-import type { CallStatus } from '@muster/contract';
+/** Holds the counts of one registered instance until they are reported. */
+import { TrafficMeter } from '@muster/calls';
 import type { AnswerRow, AnswerSource, OwnTrial } from '../answer-reports.ts';
-
-/** Counts some of the requests, on the side of a trial that the instance is on when they end. */
-export type Tally = {
-  readonly meter: TrafficMeter;
-  count(operation: string, status: CallStatus, latencyMs?: number, body?: BodyKind): void;
-};
+import type { Result } from './exchange.ts';
 
 export class InstanceCounter implements AnswerSource {
-  /** Counts the requests that nobody else reports. */
-  readonly alone: Tally;
-  /** Counts the requests that their callers, or other instances of the same server, report too. */
-  readonly overlapping: Tally;
+  /** Counts the requests that the server has not passed on yet. The server sets this. */
+  catchUp = (): void => {};
+  /** Is called whenever the counter begins to need a `take`. */
+  readonly markDue: () => void;
+  hasTrial = false;
+  readonly #alone: TrafficMeter;
+  readonly #overlapping: TrafficMeter;
   #isOnTrial = false;
 
-  /** `onFirst` is called whenever the counter begins to need a `take`. */
-  constructor(service: string, onFirst: () => void) {
-    this.alone = this.#createTally(new TrafficMeter(service, onFirst));
-    this.overlapping = this.#createTally(new TrafficMeter(service, onFirst));
+  constructor(service: string, markDue: () => void) {
+    this.markDue = markDue;
+    this.#alone = new TrafficMeter(service, markDue);
+    this.#overlapping = new TrafficMeter(service, markDue);
+  }
+
+  /** `overlaps` says that the request's caller, or another instance of the same server, reports it too. */
+  count(operation: string, { status, latencyMs, body }: Result, overlaps: boolean, times: number): void {
+    const meter = overlaps ? this.#overlapping : this.#alone;
+    meter.recordAnswer(operation, this.#isOnTrial, status, latencyMs, body, times);
   }
 
   setTrial(trial: OwnTrial | undefined): void {
-    for (const { meter } of [this.alone, this.overlapping]) meter.splitAt(trial?.since);
+    this.hasTrial = trial !== undefined;
+    this.catchUp();
+    for (const meter of [this.#alone, this.#overlapping]) meter.splitAt(trial?.since);
     this.#isOnTrial = trial?.isOnTrial ?? false;
   }
 
   take(): AnswerRow[] {
-    const overlapping = this.overlapping.meter.take().map((row) => ({ ...row, overlaps: true }));
-    return [...this.alone.meter.take(), ...overlapping];
-  }
-
-  #createTally(meter: TrafficMeter): Tally {
-    return {
-      meter,
-      count: (operation, status, latencyMs, body) =>
-        meter.recordAnswer(operation, this.#isOnTrial, status, latencyMs, body),
-    };
+    this.catchUp();
+    const overlapping = this.#overlapping.take().map((row) => ({ ...row, overlaps: true }));
+    return [...this.#alone.take(), ...overlapping];
   }
 }
