@@ -70,6 +70,11 @@ export function listSections(checkout?: string): Section[] {
       ],
     },
     { name: 'calls', heading: 'Calls by name', commands: [{ args: ['--expose-gc', 'calls/main.ts'] }] },
+    {
+      name: 'counting',
+      heading: "Counting a server's answers",
+      commands: [{ args: ['counting/main.ts'], quick: ['--seconds=1'] }],
+    },
     { name: 'adapters', heading: "DNS and Consul's API", commands: [{ args: ['adapters/main.ts'] }] },
     {
       name: 'busy',

@@ -11,7 +11,7 @@ const ascending = (values: readonly number[]) => [...values].sort((a, b) => a - 
 const median = (values: readonly number[]) => ascending(values)[values.length >> 1] as number;
 
 /** Formats the median with its 95 % confidence interval. The interval comes from ranks, so it assumes no distribution. */
-function estimate(values: readonly number[], digits: number): string {
+export function estimate(values: readonly number[], digits: number): string {
   const sorted = ascending(values);
   const reach = Math.ceil(0.98 * Math.sqrt(sorted.length));
   const at = (offset: number) => sorted[(sorted.length >> 1) + offset]?.toFixed(digits);
