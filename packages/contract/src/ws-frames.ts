@@ -71,13 +71,16 @@ export type ReportRow = {
   readonly errors: number;
   /** The number of calls with each `CallStatus`. */
   readonly statuses?: Readonly<Record<string, number>>;
-  /** In a row with `random`, the number of responses with the status 200 whose body was HTML, or empty. */
+  /** In a row with `random` or `served`, the number of responses with the status 200 whose body was HTML, or empty. */
   readonly bodies?: { readonly html?: number; readonly empty?: number };
   /** Pairs of a bin's index and its count. The sketch's unit is the microsecond. */
   readonly latency?: readonly number[];
 };
 
-/** Tells a caller which instances of a service are trying a new configuration. Without instances, the trial is over. */
+/**
+ * Tells a caller which instances of a service are trying a new configuration. Without instances, the trial is over. A client that only
+ * registers instances of the service is told its own among them, or else any one.
+ */
 export type TrialFrame = {
   readonly t: 'trial';
   readonly ns: string;

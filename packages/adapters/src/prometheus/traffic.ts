@@ -1,4 +1,4 @@
-/** What this server's callers have reported since it started, as metrics. */
+/** What this server's clients have reported since it started, as metrics. */
 
 import type { Registry, VersionTotal } from '@muster/registry';
 import { classifyService } from '@muster/services';
@@ -20,7 +20,7 @@ export function collectTraffic(table: Registry['traffic'], shown: readonly Names
     },
     {
       name: 'muster_traffic_calls_total',
-      help: 'Calls that callers have reported to this server.',
+      help: 'Calls that callers and instances have reported to this server.',
       type: 'counter',
       values: sampleCounter(totals, 'calls'),
     },

@@ -532,7 +532,7 @@ export interface paths {
         };
         /**
          * Count the recent calls to a service, with their errors and latency
-         * @description Adds up what the callers have reported to all servers. Each attempt counts for the instance that it went to. Servers
+         * @description Adds up what callers and instances have reported to all servers. Each attempt counts for the instance that it went to. Servers
          *     keep the reports of five minutes in memory, so one that restarts has lost its part.
          */
         get: operations["getTraffic"];

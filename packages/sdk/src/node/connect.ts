@@ -70,8 +70,9 @@ export type ConnectOptions = CommonOptions & {
    */
   readonly cacheFile?: string | URL;
   /**
-   * Whether the client tells the registry the numbers, errors and latencies of its calls by name, for each instance. Reports hold
-   * templates of paths, but no queries, headers or bodies. Default: MUSTER_REPORT_TRAFFIC, or else true.
+   * Whether the client tells the registry the numbers, errors and latencies of its calls by name, and of the answers of its
+   * registered servers. Reports hold templates of paths, but no queries, headers or bodies. Default: MUSTER_REPORT_TRAFFIC, or
+   * else true.
    */
   readonly reportTraffic?: boolean;
 };

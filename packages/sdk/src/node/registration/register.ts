@@ -38,6 +38,7 @@ export type RegisterOptions = Omit<CommonOptions, 'check'> & {
    * The instance's server, from `node:http`, Express, Fastify, Hono, Nest, `Bun.serve` or `Deno.serve`. The URL is
    * derived from it once it listens. A shutdown signal or `server.close()` drains the instance before the server
    * stops. A server of `node:http` responds with 421 to calls by name that are meant for another service.
+   * It also counts its answers, for the traffic figures and for trials of configurations.
    * Under Next.js, its server is the default if `port` or `url` names its port.
    */
   readonly server?: NodeServer | BunServer | DenoServer;
