@@ -93,10 +93,29 @@ test("a registration by address finds its own server, but not for another host's
   assert.deepEqual(await countTraffic(endpoints, 'far', 'instance'), {});
 });
 
+test('a busy server that reports nothing holds a change, and an idle one does not', async (t) => {
+  const endpoints = await startMember(t);
+  const ctl = createCommands([endpoints]);
+  await ctl.config('set', 'shop', '{"pageSize":10}');
+  await using owner = await startOwner({ endpoints, reportTraffic: false });
+  const config = await owner.muster.config('shop');
+  await owner.muster.services.register({ name: 'shop', server: owner.server, shutdown: false });
+
+  await owner.call('/healthz');
+  await ctl.config('set', 'shop', '{"pageSize":20}', '--every=1s');
+  await owner.call('/orders/7');
+  assert.match(await ctl.fail(6, ['set', 'shop', '{"pageSize":30}']), /--now/);
+  assert.deepEqual(config.value, { pageSize: 20 });
+});
+
 /** The service is no declared caller of itself. */
-async function expectCountsWithLogin(url: string): Promise<void> {
+async function addLogins(url: string): Promise<void> {
+  await enableAuth(url, 'pw');
   await asRoot(url, 'auth/user/add', { name: 'shop', password: 'pw' });
   await applyAccess(url, { services: { shop: {} } }, '--user=root:pw');
+}
+
+async function expectCountsWithLogin(url: string): Promise<void> {
   await using owner = await startOwner({ endpoints: url, auth: { name: 'shop', password: 'pw' } });
   await owner.muster.services.register({ name: 'shop', server: owner.server, shutdown: false });
 
@@ -110,16 +129,16 @@ async function expectCountsWithLogin(url: string): Promise<void> {
 
 test('with logins on, a service reports its own answers', async (t) => {
   const url = await startMember(t);
-  await enableAuth(url, 'pw');
+  await addLogins(url);
   await expectCountsWithLogin(url);
 });
 
 stressTest('so it does to a gateway in front of etcd', async (t) => {
   const program = goProgram('etcd-3.7.5');
   if (!program) return t.skip('etcd is missing');
-  const etcd = await startEtcd(program);
+  const etcd = await startEtcd(program, ['--bcrypt-cost=4']);
   t.after(() => etcd.stop());
-  await enableAuth(etcd.url, 'pw');
+  await addLogins(etcd.url);
   const [port = 0] = await freePorts(1);
   const gateway = makeGateway(port, [etcd.url], ['--token-user=root:pw']);
   t.after(() => gateway.stop('SIGKILL'));

@@ -26,6 +26,8 @@ type ReaderOptions<T> = {
   readonly schema: StandardSchema<T> | undefined;
   /** Returns the selection with the instances that the client has now. */
   readonly select: () => ConfigSelection;
+  /** Whether one of those instances is busy, and does not report its answers. */
+  readonly isUncounted: () => boolean;
   /** Where promoted values are saved, and what was there at the start. */
   readonly cache: SavedConfig | undefined;
   readonly saved: SavedValue | undefined;
@@ -242,7 +244,8 @@ export class ConfigReader<T> {
 
   #answer({ tag }: ConfigStep, { state, reason, ignored = [] }: Answer): void {
     const why = reason && { reason: reason.slice(0, CONFIG_REASON_CHARS_MAX) };
-    this.#feed.answer({ tag, state, ...why, ...(ignored.length > 0 && { ignored }) });
+    const uncounted = this.#options.isUncounted();
+    this.#feed.answer({ tag, state, uncounted, ...why, ...(ignored.length > 0 && { ignored }) });
   }
 
   #createInvalidError(step: ConfigStep, reason: string): MusterError {

@@ -12,6 +12,8 @@ import type { Endpoints } from '../../transport/endpoints.ts';
 import { SOCKET_CONTEXTS, type SocketContext } from '../../watch/socket-context.ts';
 import type { CacheFile } from '../discovery/cache-file.ts';
 import { beforeEnd, SIGNALS } from '../process/shutdown-hooks.ts';
+import type { UncountedServer } from '../registration/answers/uncounted-server.ts';
+import { findUncountedServer } from '../registration/own-answers.ts';
 import { ConfigReader } from './reader.ts';
 import { SavedConfig } from './saved-config.ts';
 
@@ -45,6 +47,8 @@ export class ConfigReaders {
   /** The readers by their id and names, which is how a server tells them apart. */
   readonly #readers = new Map<string, Reader>();
   readonly #registered = new Set<Instance>();
+  /** The servers of those instances that report no answers. */
+  readonly #uncounted = new Map<Instance, UncountedServer>();
   readonly #supervised: Instance | undefined;
   #offShutdown: Off | undefined;
 
@@ -68,8 +72,11 @@ export class ConfigReaders {
     const key = `${id} ${names}`;
     const select = () => ({ ...selection, reader: { id, instances: this.#listInstances() } });
     const onClosed = () => this.#remove(key);
-    const reader = new ConfigReader({ client, connection, logger, schema, select, cache, saved, onClosed });
+    const isUncounted = () => [...this.#uncounted.values()].some((server) => server.isBusy);
+    const options = { client, connection, logger, schema, select, isUncounted, cache, saved, onClosed };
+    const reader = new ConfigReader(options);
     this.#add(key, reader);
+    for (const server of this.#uncounted.values()) server.watch();
     return slowCalls?.track(`config(${names})`, reader.started) ?? reader.started;
   }
 
@@ -78,8 +85,15 @@ export class ConfigReaders {
     if (registration.state === 'gone') return;
     const instance = { service: registration.name, id: registration.id };
     this.#changeInstances(() => this.#registered.add(instance));
+
+    const uncounted = findUncountedServer(registration);
+    if (uncounted) this.#uncounted.set(instance, uncounted);
+    if (this.#readers.size > 0) uncounted?.watch();
+
     registration.on('state', ({ state }) => {
-      if (state === 'gone') this.#changeInstances(() => this.#registered.delete(instance));
+      if (state !== 'gone') return;
+      this.#uncounted.delete(instance);
+      this.#changeInstances(() => this.#registered.delete(instance));
     });
   }
 
