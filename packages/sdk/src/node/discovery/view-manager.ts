@@ -25,6 +25,7 @@ import { nodeClock } from '../process/node-clock.ts';
 import { areSocketsMocked } from '../process/private-names.ts';
 import { suppressed, suppressedAtStart } from '../process/trace-context.ts';
 import { validate } from '../registration/validation.ts';
+import { TrafficReporter } from '../traffic/traffic-reporter.ts';
 import { watchAddressReuse } from './address-reuse.ts';
 import type { CacheFile } from './cache-file.ts';
 import {
@@ -38,7 +39,6 @@ import {
 import { MemberCheck } from './member-check.ts';
 import { createWithdrawalTest, PermittedView, type View } from './permitted-view.ts';
 import { SharedView } from './shared-view.ts';
-import { TrafficReporter } from './traffic-reporter.ts';
 
 export type ViewManagerOptions = Pick<ServicePoolOptions, 'zone' | 'namespace' | 'getTls' | 'getOwnTls'> & {
   readonly restClient: RestClient;

@@ -4,10 +4,10 @@ import { Server as HttpsServer } from 'node:https';
 import type { Server } from 'node:net';
 import { qualifyName } from '@muster/calls';
 import type { InternalRegistration } from '../../services/services.ts';
-import { type AnswerReports, reportAnswers } from './answer-reports.ts';
-import { CountedServer } from './answers/counted-server.ts';
-import { InstanceCounter } from './answers/instance-counter.ts';
-import { UncountedServer } from './answers/uncounted-server.ts';
+import { CountedServer } from '../answers/counted-server.ts';
+import { InstanceCounter } from '../answers/instance-counter.ts';
+import { UncountedServer } from '../answers/uncounted-server.ts';
+import { type AnswerReports, reportAnswers } from '../traffic/answer-reports.ts';
 import { findOwnServer } from './find-server.ts';
 import type { Check } from './health-check.ts';
 

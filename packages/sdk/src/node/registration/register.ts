@@ -13,7 +13,7 @@ import type {
 } from '../../services/services.ts';
 import type { RestClient } from '../../transport/rest-client.ts';
 import type { Tls } from '../process/environment.ts';
-import { allowAnswerReports } from './answer-reports.ts';
+import { allowAnswerReports } from '../traffic/answer-reports.ts';
 import { AppServer, type BunServer, type DenoServer, type NodeServer } from './app-server.ts';
 import { Confirmer } from './confirmer.ts';
 import {

@@ -42,14 +42,14 @@ export class Exchange {
 
   /** Returns what there is to count now. A stream counts without waiting for its end, and a request that hangs is `pending` once. */
   takeResult(nowMs: number): Result | undefined {
-    if (this.#final) return judgeEnded(this.#final, this.#endMs - this.#sinceMs);
+    if (this.#final) return toResult(this.#final, this.#endMs - this.#sinceMs);
     const waitedMs = nowMs - this.#sinceMs;
     if (waitedMs < LONG_MS) return undefined;
 
     const progress = (this.#answer as Answer).read();
     const { status, contentType, hasData, ending } = progress;
     // A slow reader delays the end, and Node never closes a pipelined response that has not had the socket.
-    if (ending) return judgeEnded(progress, waitedMs);
+    if (ending) return toResult(progress, waitedMs);
     if (status && (isStreamType(contentType) || (hasData && waitedMs >= BODY_MAX_MS))) return { status };
     if (hasData || this.#isPending) return undefined;
 
@@ -64,9 +64,9 @@ export class Exchange {
   }
 }
 
-export function judgeEnded(progress: Progress, latencyMs?: number): Result {
+export function toResult(progress: Progress, latencyMs?: number): Result {
   const { status, ending, hasData } = progress;
-  if (ending === 'left') return { status: judgeLeft(progress) };
+  if (ending === 'left') return { status: findStatusAfterLeaving(progress) };
   if (ending !== 'complete' || status === undefined) return { status: 'reset' };
   if (status !== '200') return { status, latencyMs };
 
@@ -77,7 +77,7 @@ export function judgeEnded(progress: Progress, latencyMs?: number): Result {
 }
 
 /** A client leaves a stream when it has got enough, and an error as soon as it has the status. */
-function judgeLeft({ status, contentType }: Progress): CallStatus {
+function findStatusAfterLeaving({ status, contentType }: Progress): CallStatus {
   if (status === undefined) return 'cancelled';
   return isStreamType(contentType) || classifyStatus(status) !== 'success' ? status : 'cancelled';
 }

@@ -1,6 +1,6 @@
 /** Holds the counts of one registered instance until they are reported. */
 import { TrafficMeter } from '@muster/calls';
-import type { AnswerRow, AnswerSource, OwnTrial } from '../answer-reports.ts';
+import type { AnswerRow, AnswerSource, OwnTrial } from '../traffic/answer-reports.ts';
 import type { Result } from './exchange.ts';
 
 export class InstanceCounter implements AnswerSource {

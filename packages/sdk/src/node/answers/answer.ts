@@ -4,7 +4,7 @@ import type { ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
 import { GRPC_STATUSES } from '@muster/calls';
 import type { CallStatus } from '@muster/contract';
-import { readHead } from '../../process/private-names.ts';
+import { readHead } from '../process/private-names.ts';
 
 /** How an answer has ended: the application has completed it, its client has left, or the server has cut it. */
 type Ending = 'complete' | 'left' | 'cut';

@@ -16,7 +16,7 @@ export class Sampler {
   #gapLeft = 0;
   #isExact = false;
 
-  /** Call this now and then. Copies would make the judge of a trial too sure, so then the counts must be exact. */
+  /** Call this now and then. Copies would make a trial's comparison too sure, so then the counts must be exact. */
   update(nowMs: number, isExact: boolean): void {
     this.#isExact = isExact;
     if (nowMs - this.#secondBeganMs < 1000) return;

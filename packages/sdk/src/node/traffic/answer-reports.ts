@@ -1,7 +1,7 @@
 /** Reports the answers that an instance has given, whoever has counted them. This entry is not published. */
 import type { ReportRow, TrialFrame } from '@muster/contract';
 import type { InternalRegistration } from '../../services/services.ts';
-import { TrafficReporter } from '../discovery/traffic-reporter.ts';
+import { TrafficReporter } from './traffic-reporter.ts';
 
 /** The trial of a configuration in an instance's service. */
 export type OwnTrial = {

@@ -1,8 +1,8 @@
 import { TRIAL_PACE, TrafficMeter } from '@muster/calls';
 import { DEFAULT_NAMESPACE, REPORT_BYTES_MAX, type ReportRow, type TrialFrame } from '@muster/contract';
+import type { ServiceView } from '../../services/service-view.ts';
 import type { Connection } from '../../transport/connection.ts';
 import { detached } from '../process/trace-context.ts';
-import type { View } from './permitted-view.ts';
 
 /** The pause between attempts while no server has said how often it wants reports. */
 const RETRY_MS = 1000;
@@ -14,7 +14,7 @@ const ROWS_BYTES_MAX = REPORT_BYTES_MAX - 128;
 /** Counts the calls to one service, or the answers of one of its instances. */
 type Meter = Pick<TrafficMeter, 'hasTrial' | 'setTrial' | 'take'>;
 
-type Pending = { readonly view: Pick<View, 'stale'>; readonly sinceMs: number };
+type Pending = { readonly view: Pick<ServiceView, 'stale'>; readonly sinceMs: number };
 
 const reporters = new WeakMap<Connection, TrafficReporter>();
 

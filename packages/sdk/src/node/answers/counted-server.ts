@@ -4,7 +4,7 @@ import type { ServerHttp2Stream } from 'node:http2';
 import type { Server, Socket } from 'node:net';
 import { classifyStatus } from '@muster/contract';
 import { Http1Answer, Http2Answer, readResponse, readStream, UpgradeAnswer, wasSent } from './answer.ts';
-import { Exchange, judgeEnded, type RequestHead, type Result } from './exchange.ts';
+import { Exchange, type RequestHead, type Result, toResult } from './exchange.ts';
 import { Sampler } from './sampler.ts';
 import { type CountedInstance, ServerInstances } from './server-instances.ts';
 
@@ -80,7 +80,7 @@ export class CountedServer {
       const isSuccess =
         progress.ending === 'complete' && (progress.status === '200' || progress.status === 'OK');
       if (isSuccess) this.#addSkimmed();
-      else this.#instances.count({ method, path, headers }, judgeEnded(progress), 1);
+      else this.#instances.count({ method, path, headers }, toResult(progress), 1);
     });
     return undefined;
   }
@@ -91,7 +91,7 @@ export class CountedServer {
     // Express keeps the path in `originalUrl` while its routers change `url`.
     const request: IncomingMessage & { originalUrl?: string } = response.req;
     const { method = '', url = '', originalUrl: path = url, headers, socket } = request;
-    this.#instances.count({ method, path, headers }, judgeEnded(readResponse(response, socket, 0)), 1);
+    this.#instances.count({ method, path, headers }, toResult(readResponse(response, socket, 0)), 1);
   }
 
   #addSkimmed(): void {
