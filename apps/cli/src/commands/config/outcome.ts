@@ -32,9 +32,9 @@ export function requireSuccess(rollout: ConfigRollout, goal?: 'rolled-back'): vo
   const lines = [
     `${nameChange(rollout)} ${status === Exit.ROLLED_BACK ? describeEnding(rollout) : describeShortfall(rollout, goal)}`,
     ...(status === Exit.ROLLED_BACK || goal ? [] : hidden.map((hiding) => `it ${describeHiding(hiding)}`)),
-    ...(evidence ? [`it was ${evidence}`] : []),
     ...attention.map(describeTrouble),
     ...unknown.map((readers) => `nothing is known of ${readers}`),
+    ...(evidence ? [`the change was ${evidence}`] : []),
   ];
   // The indentation keeps a reader's own lines from passing for those of the command.
   throw new Failure(lines.map((line) => line.trimEnd().replace(/\r?\n/g, '\n    ')).join('\n  '), status);
