@@ -88,6 +88,8 @@ export class Subscription {
   wasCutOff = false;
   /** The renewals of a trial since the reader's last answer. */
   #unanswered = 0;
+  /** It is one poll of an HTTP reader, which cannot answer before its next. */
+  #isPoll = false;
   readonly #onClose: (subscription: Subscription, departure: Departure) => void;
   /** The topic's changes before the subscription began. An older view would take the client back in time. */
   readonly #sinceChanges: number;
@@ -163,12 +165,13 @@ export class Subscription {
     this.state = { used: hasRefusedTake || !this.reader ? undefined : tag, take: { tag, ...take }, offer };
     this.lastReason = offer?.reason ?? take.reason;
     this.#told = { tag: text };
+    this.#isPoll = true;
   }
 
   /** Makes `next` repeat the value of this change, if the reader is trying it. An HTTP reader gets nothing that it has already. */
   renewTrial(changeId: string): void {
     const { take } = this.state;
-    if (!take || this.#findTried()?.change.id !== changeId || this.#told?.step === undefined) return;
+    if (!take || this.#findTried()?.change.id !== changeId || this.#isPoll) return;
 
     this.#told = undefined;
     if (this.#unanswered++ >= UNANSWERED_MAX && take.answer === 'taken')
