@@ -15,7 +15,8 @@ import { HARMS, listCallers, SERVICES, type Settings } from './settings.ts';
 const CHANGES = Number(process.env.TRIAL_CHANGES ?? 100);
 const HOSTS = 10;
 const DEPLOY_EVERY_MS = 4000;
-const RESTART_EVERY_MS = 15_000;
+/** A change waits 8 s for the readers of a member that has started, and a step of 10 s begins again with each leader. */
+const RESTART_PAUSE_MS = 15_000;
 const POLL_MS = 500;
 const CHANGE_MS_MAX = 300_000;
 
@@ -82,6 +83,7 @@ async function restartMember(cluster: MusterCluster, number: number): Promise<vo
   note(`${member.name} restarts by ${signal} as ${isLeader ? 'the leader' : 'a follower'}`);
   await member.stop(signal);
   await member.start();
+  await sleep(RESTART_PAUSE_MS);
 }
 
 /** Takes a step in each period, or at once if the last one was late. Resolves with the number of steps. */
@@ -109,7 +111,7 @@ test(`${CHANGES} harmful changes are rolled back and as many harmless ones promo
   const [results, deploys, restarts] = await Promise.all([
     changes.finally(() => over.abort()),
     repeat(DEPLOY_EVERY_MS, over.signal, () => fleet.replaceHost()),
-    repeat(RESTART_EVERY_MS, over.signal, (number) => restartMember(cluster, number)),
+    repeat(RESTART_PAUSE_MS, over.signal, (number) => restartMember(cluster, number)),
   ]);
 
   const all = results.flat();
