@@ -34,6 +34,11 @@ export class Entry {
     return this.#newsAtMs + DEADLINES.config.gatherMs;
   }
 
+  /** Whether a change has offered a value or has put it on trial, and has not ended. */
+  get hasOpenChange(): boolean {
+    return this.#heard !== this.wanted || this.wanted?.isTrial === true;
+  }
+
   /** The versions of the value on offer or on trial, if its change wants to know whether the instance's answers are counted. */
   get question(): string | undefined {
     return this.#heard?.needsEvidence ? this.#heard.versions : undefined;

@@ -190,7 +190,7 @@ export class Reader {
     const wanted = this.#entries.map((entry) => entry.wanted ?? NO_VALUE);
     if (hasTrial(listChanged(values, wanted))) return 'neither';
     if (hasTrial(values)) return 'trial';
-    return hasTrial(wanted) ? 'control' : undefined;
+    return this.#entries.some(({ hasOpenChange }) => hasOpenChange) ? 'control' : undefined;
   }
 
   /** Tells whether the latest program has crashed on values that had yet to work, or was left with them by a failed reload. */
