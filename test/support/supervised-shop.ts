@@ -51,6 +51,8 @@ export class SupervisedShop {
   readonly ctl: Commands;
   /** The URLs that have answered with 500. */
   readonly failing = new Set<string>();
+  /** When the first and the last of those answers came, in milliseconds since 1970. */
+  readonly failedAtMs: { first?: number; last?: number } = {};
   readonly #t: TestContext;
   /** All that the supervisors have printed. */
   #log = '';
@@ -105,7 +107,11 @@ export class SupervisedShop {
         'response',
       );
       answering.add(url);
-      if (response.resume().statusCode === 500) this.failing.add(url);
+      if (response.resume().statusCode !== 500) return;
+
+      this.failing.add(url);
+      this.failedAtMs.last = Date.now();
+      this.failedAtMs.first ??= this.failedAtMs.last;
     };
 
     const startedAtMs = performance.now();

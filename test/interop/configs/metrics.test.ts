@@ -34,13 +34,20 @@ async function startUnderLoad(t: TestContext, command: string[], { env, instance
 
 async function expectRollback(t: TestContext, shop: SupervisedShop): Promise<void> {
   const { status, output, rollout, takers, tookMs } = await shop.set(BROKEN);
-  t.diagnostic(`It was rolled back after ${tookMs} ms: ${rollout.reason}`);
+  const { first = 0, last = 0 } = shop.failedAtMs;
+  const verdictMs = Date.parse(rollout.changedAt) - first;
+  t.diagnostic(
+    `Rolled back after ${tookMs} ms, and ${verdictMs} ms after the first error: ${rollout.reason}`,
+  );
+  t.diagnostic(`Calls failed for ${last - first} ms.`);
 
   assert.deepEqual([status, rollout.state], [6, 'rolled-back'], output);
-  assert.match(output, /got 500/);
+  assert.match(output, /got 500 in (\d+) of \1 calls/);
   assert.equal(takers, 1);
   assert.equal(shop.failing.size, 1);
   stressTimeLimit(tookMs, 10_000);
+  // The clients keep their connections to the old instance open, which makes it drain for 30 s.
+  stressTimeLimit(last - first, 15_000);
 }
 
 async function expectPromotion(shop: SupervisedShop): Promise<void> {

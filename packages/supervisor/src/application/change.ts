@@ -218,7 +218,8 @@ export class Change {
     else if (this.reader.isWithdrawn(this.#values, this.#before)) restart.abandon();
     else if (this.#mustRetreatAlone(this.#instance, this.#values)) restart.abandon();
 
-    if (!restart.isDone) return undefined;
+    // The old instance may take half a minute to end, and a value that was rolled back must not get calls for so long.
+    if (!restart.isDone && !restart.isHandedOver) return undefined;
     return restart.error ? 'recovering' : 'leaving';
   }
 

@@ -62,6 +62,8 @@ export class Restart {
   /** What that instance did wrong, in words that may go to the registry. */
   harm: string | undefined;
   isCancelled = false;
+  /** Whether the restart only waits for the old instance to end, while another change may replace the new one. */
+  isHandedOver = false;
 
   readonly #loop: MainLoop;
   readonly #host: Host;
@@ -128,10 +130,11 @@ export class Restart {
     return this.isDone || (this.#machine.state === 'rollingOut' && !this.#verdict && !this.error);
   }
 
-  /** Makes the restart fail and undo its batch, unless the old instance is being retired already. */
+  /** Makes the restart fail and undo its batch. If the old instance is being retired already, the restart `isHandedOver` instead. */
   abandon(): void {
-    if (this.error || this.isDone || this.#machine.state === 'retiring') return;
-    this.#refuse('the change was withdrawn');
+    if (this.error || this.isDone) return;
+    if (this.#machine.state === 'retiring') this.isHandedOver = true;
+    else this.#refuse('the change was withdrawn');
     this.#loop.wake();
   }
 
@@ -381,6 +384,7 @@ export class Restart {
     if (!haveStopped(this.#batch.old)) return undefined;
 
     this.#forgetOld();
+    if (this.isHandedOver) return 'done';
     // A new program may have failed while the old one drained. A promoted version stays, because the calls are routed to it.
     if (!this.#verdict && this.#detectFault()) return 'reverting';
     return this.#remaining.length > 0 ? 'announcing' : 'done';

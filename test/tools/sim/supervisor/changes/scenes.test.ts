@@ -112,3 +112,17 @@ test('with `restart: no`, replicas end if neither value works', async () => {
   const endings = timeline.filter((line) => /web-\d: the program ended with exit status \d+$/.test(line));
   assert.ok(endings.length >= SLOW_WEB.replicas, timeline.join('\n'));
 });
+
+test('a value that is rolled back while its predecessor drains is replaced without waiting for that', async () => {
+  const events: Event[] = [
+    { atMs: 0, type: 'write', way: 'direct', flaws: { c0: 'none' } },
+    { atMs: 20_000, type: 'write', way: 'rollout', flaws: { c0: 'none' } },
+    { atMs: 26_000, type: 'rollback' },
+  ];
+  const timeline = await play(events, { ...WEB, behaviour: { ...WEB.behaviour, connection: 'idle' } });
+
+  const returnsAt = timeline.findLastIndex((line) => line.endsWith(' has c0 v0'));
+  const firstSignalAt = timeline.findIndex((line) => line.includes('SIGTERM'));
+  assert.equal(countStarts(timeline, 'c0 v0'), 2, timeline.join('\n'));
+  assert.ok(returnsAt < firstSignalAt, timeline.join('\n'));
+});
