@@ -32,7 +32,8 @@ async function startUnderLoad(t: TestContext, command: string[], { env, instance
   return shop;
 }
 
-async function expectRollback(t: TestContext, shop: SupervisedShop): Promise<void> {
+/** Resolves with the check of its times, which comes last, because it fails on a busy machine. */
+async function expectRollback(t: TestContext, shop: SupervisedShop): Promise<() => void> {
   const { status, output, rollout, takers, tookMs } = await shop.set(BROKEN);
   const { first = 0, last = 0 } = shop.failedAtMs;
   const verdictMs = Date.parse(rollout.changedAt) - first;
@@ -45,9 +46,11 @@ async function expectRollback(t: TestContext, shop: SupervisedShop): Promise<voi
   assert.match(output, /got 500 in (\d+) of \1 calls/);
   assert.equal(takers, 1);
   assert.equal(shop.failing.size, 1);
-  stressTimeLimit(tookMs, 10_000);
-  // The clients keep their connections to the old instance open, which makes it drain for 30 s.
-  stressTimeLimit(last - first, 15_000);
+  return () => {
+    stressTimeLimit(tookMs, 10_000);
+    // The clients keep their connections to the old instance open, which makes it drain for 30 s.
+    stressTimeLimit(last - first, 15_000);
+  };
 }
 
 async function expectPromotion(shop: SupervisedShop): Promise<void> {
@@ -57,14 +60,16 @@ async function expectPromotion(shop: SupervisedShop): Promise<void> {
 }
 
 async function rollBack(t: TestContext, command: string[], scene: Scene = {}): Promise<void> {
-  await expectRollback(t, await startUnderLoad(t, command, scene));
+  const checkTimes = await expectRollback(t, await startUnderLoad(t, command, scene));
+  checkTimes();
 }
 
 /** A new process is colder than its peers, and that is no harm. */
 async function rollBackAndPromote(t: TestContext, command: string[], scene: Scene = {}): Promise<void> {
   const shop = await startUnderLoad(t, command, scene);
-  await expectRollback(t, shop);
+  const checkTimes = await expectRollback(t, shop);
   await expectPromotion(shop);
+  checkTimes();
 }
 
 test('FastAPI with prometheus-fastapi-instrumentator', { skip: !PYTHON }, (t) =>
@@ -87,8 +92,9 @@ stressTest('Flask with OpenTelemetry', async (t) =>
 );
 
 stressTest('Flask with prometheus-flask-exporter, in three workers that share their counters', async (t) => {
-  const env = { PROMETHEUS_MULTIPROC_DIR: temporaryDirectory('metrics') };
-  await rollBack(t, await installGunicorn('--workers=3', 'flask_shop:app'), { env, instances: 1 });
+  const ownFolder = ['sh', '-c', 'export PROMETHEUS_MULTIPROC_DIR="$(mktemp -d)" && exec "$@"', 'sh'];
+  const command = [...ownFolder, ...(await installGunicorn('--workers=3', 'flask_shop:app'))];
+  await rollBack(t, command, { env: { TMPDIR: temporaryDirectory('metrics') }, instances: 1 });
 });
 
 stressTest('Django with django-prometheus, in three workers that each have their own counters', async (t) =>
