@@ -60,7 +60,8 @@ export class Business {
     if (count <= 0 || fromMs === undefined || !this.#isRecent(fromMs, look)) return [];
 
     const toMs = look.toMs - (quietMs ?? 0) + TICK_MS;
-    const isOwn = known === undefined && this.#own.claim({ fromMs, toMs });
+    // Each request of the supervisor has a connection of its own.
+    const isOwn = known === undefined && requests === 1 && this.#own.claim({ fromMs, toMs });
     return isOwn ? [] : new Array(count).fill(fromMs);
   }
 }

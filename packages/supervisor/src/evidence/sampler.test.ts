@@ -276,3 +276,11 @@ test('a busy program with a counter lets no offer wait, also if that counter com
   const { atOffer, inTrial } = await offer(lazy, () => lazy.request(), STEP_MS);
   assert.deepEqual([atOffer, inTrial], [false, false]);
 });
+
+test('a connection with many requests is not taken for that of a scrape at the same moment', async () => {
+  const scene = new Scene(() => undefined);
+  await scene.pass(6000, () => scene.request(1));
+  void scene.own.track('scrape', new Promise(() => {}), 10);
+  const { atOffer } = await offer(scene, () => scene.request(1), STEP_MS);
+  assert.equal(atOffer, true);
+});
