@@ -12,15 +12,15 @@ export type CallCounters = {
   outcomes: Record<Outcome, number>;
   /** The number of calls with each status, under names such as `got 500`. V8 is slow with names that are numbers. */
   statuses: Record<string, number>;
-  /** The number of responses with the status 200 whose body was HTML, or empty. */
-  bodies: { html: number; empty: number };
+  /** The number of responses with the status 200 whose body was looked at, and of those that were HTML, or empty. */
+  bodies: { seen: number; html: number; empty: number };
   /** For each bin of latency, the number of calls in it or above it. */
   latency: number[];
 };
 
 /** Counters take these fields from a row of a report, or from a cell of the traffic figures. */
 export type Counted = {
-  readonly [Field in 'statuses' | 'bodies' | 'latency']?: ReportRow[Field] | undefined;
+  readonly [Field in 'statuses' | 'bodies' | 'latency' | 'random' | 'served']?: ReportRow[Field] | undefined;
 };
 
 /** A bin joins this many bins of a report, and so is 22 % longer than the one before. Finer bins would only cost time. */
@@ -37,7 +37,7 @@ export const createCounters = (): CallCounters => ({
   calls: 0,
   outcomes: { success: 0, clientError: 0, serverError: 0, timeout: 0, connectionError: 0, unfinished: 0 },
   statuses: {},
-  bodies: { html: 0, empty: 0 },
+  bodies: { seen: 0, html: 0, empty: 0 },
   latency: [],
 });
 export const createSides = (): Sides<CallCounters> => ({
@@ -55,7 +55,7 @@ const GOT = 'got ';
 export const toStatusName = (status: string): string => GOT + status;
 export const classifyName = (name: string): Outcome => classifyStatus(name.slice(GOT.length));
 
-export function toCounters({ statuses = {}, bodies, latency: pairs = [] }: Counted): CallCounters {
+export function toCounters({ statuses = {}, bodies, latency: pairs = [], random, served }: Counted): CallCounters {
   const counters = createCounters();
   for (const [status, count] of Object.entries(statuses)) {
     counters.calls += count;
@@ -69,7 +69,8 @@ export function toCounters({ statuses = {}, bodies, latency: pairs = [] }: Count
     for (let bin = 0; bin <= last; bin++) latency[bin] = (latency[bin] ?? 0) + (pairs[at + 1] as number);
   }
 
-  counters.bodies = { html: bodies?.html ?? 0, empty: bodies?.empty ?? 0 };
+  const seen = random || served ? (statuses[200] ?? 0) : 0;
+  counters.bodies = { seen, html: bodies?.html ?? 0, empty: bodies?.empty ?? 0 };
   return counters;
 }
 

@@ -32,13 +32,12 @@ function isWorse(candidate: CallCounters, control: CallCounters): boolean {
   });
 }
 
-/** Returns the candidate's calls with its past as their control. The past knows neither the callers nor the kinds of bodies. */
+/** Returns the candidate's calls with its past as their control. The past does not know the callers. */
 export function pairWithPast(samples: readonly Sample[], past: readonly Sample[]): Sample[] {
   const present = samples.map((sample) => ({
     ...sample,
     user: '',
     caller: '',
-    candidate: { ...sample.candidate, bodies: { html: 0, empty: 0 } },
     control: createCounters(),
   }));
   return [...present, ...past];

@@ -4,13 +4,15 @@ import type { Comparison } from './comparison.ts';
 import { addSides, type CallCounters, computeFailureRate, type Side, type Sides, sum } from './counters.ts';
 import { discountNews, discountOutages, discountPauses } from './seconds.ts';
 import { computeRate, weighEvidence } from './statistics.ts';
-import { type Symptom, TOLERANCE } from './symptoms.ts';
+import { findSlowness, type Symptom, TOLERANCE } from './symptoms.ts';
 import { discountVisitors } from './visitors.ts';
 
 /** What a kind of candidate is held to. */
 export type Standard = {
   /** The chance of a verdict against a candidate that is no worse. All comparisons share it (Bonferroni's correction). */
   readonly alpha: number;
+  /** With this much evidence, a difference is worth a longer look. */
+  readonly suspicious: number;
   /** The part of all calls by which the candidate's delays must exceed the control's. */
   readonly delayExcess: number;
   /** The same for any symptom. */
@@ -24,20 +26,21 @@ const NOISE = 0.04;
 /** A symptom that the control's circumstances may explain must rise by this part of all calls. */
 export const MOST = 0.5;
 
+/** With this much evidence, a difference from the past is taken for real. */
+export const SUSPICIOUS = 20;
+
 export const STANDARDS = {
   /** Callers share their calls fairly between versions, so even a small difference is the version's. */
-  version: { alpha: 1 / 100, delayExcess: NOISE, excess: 0, answers: /./ },
+  version: { alpha: 1 / 100, suspicious: 3, delayExcess: NOISE, excess: 0, answers: /./ },
   /** Changes are more frequent than releases, one instance has queues of its own, and a setting may be meant to give other data. */
   setting: {
-    alpha: 1 / 2000,
+    alpha: 1 / 2000, suspicious: SUSPICIOUS,
     delayExcess: 0.35,
     excess: 0,
     answers: /^got (?:204|3\d\d|HTML|an empty body)$/,
   },
 } as const satisfies Record<string, Standard>;
 
-/** With this much evidence, a difference is worth a longer look. */
-export const SUSPICIOUS = 20;
 /** An operation that fails this part of its calls at the control is out of order. Its quick failures make every real answer look slow. */
 const OUT_OF_ORDER = 0.3;
 /** Nothing shows whether a difference from the past has another cause, so it must concern this part of the calls. */
@@ -55,8 +58,8 @@ export type Context = {
   readonly intervals: readonly Interval[];
   /** What the candidate is compared with. */
   readonly control: 'peers' | 'past';
-  /** If it is compared with peers: all its calls, with its past as their control. */
-  readonly beforeAndAfter: Sides<CallCounters> | undefined;
+  /** If it is compared with peers and has a past: all its calls before its change and since, and all those of the peers. */
+  readonly history: Record<'before' | 'now' | 'peers', CallCounters> | undefined;
   /** The calls of one of its instances, as a multiple of those of a peer. */
   readonly load: number;
 };
@@ -101,8 +104,11 @@ function isOutOfOrder({ samples, symptom }: Comparison): boolean {
 
 function forgiveOutages(comparison: Comparison, { intervals }: Context): Comparison {
   const { symptom, table } = comparison;
-  const isWorse = computeRate(table.candidate) > computeRate(table.control);
-  return isWorse ? scaleBadCalls(comparison, discountOutages(intervals, symptom)) : comparison;
+  // The control keeps its bad calls of the outage, so the candidate keeps as many in proportion.
+  const usualPart = computeRate(table.control) / computeRate(table.candidate);
+  if (symptom.aspect === 'answer' || !(usualPart < 1)) return comparison;
+
+  return scaleBadCalls(comparison, Math.min(1, usualPart + discountOutages(intervals, symptom, OUT_OF_ORDER)));
 }
 
 export function scaleBadCalls(comparison: Comparison, part: number): Comparison {
@@ -124,12 +130,21 @@ function findExcess({ aspect, isDelay, answer = '' }: Symptom, { standard, contr
 }
 
 /** Instances differ, above all in speed. One that had a symptom before its change must also have become worse than it was. */
-function isHabit({ symptom }: Comparison, { beforeAndAfter }: Context): boolean {
-  if (!beforeAndAfter || symptom.aspect === 'answer') return false;
+function isHabit({ symptom, table }: Comparison, { history, standard }: Context): boolean {
+  if (!history || symptom.aspect === 'answer') return false;
 
-  const candidate = symptom.count(beforeAndAfter.candidate, 'candidate');
-  const control = symptom.count(beforeAndAfter.control, 'control');
-  return control.bad > 0 && weighEvidence({ candidate, control }) < SUSPICIOUS;
+  const { before, now, peers } = history;
+  if (symptom.aspect === 'speed' && wasSlower(before, peers, standard)) return true;
+
+  const candidate = symptom.count(now, 'candidate');
+  const control = symptom.count(before, 'control');
+  const mayBeOld = control.bad > 0 || computeRate(table.candidate) < OUT_OF_ORDER;
+  return mayBeOld && weighEvidence({ candidate, control }) < SUSPICIOUS;
+}
+
+function wasSlower(before: CallCounters, peers: CallCounters, { delayExcess }: Standard): boolean {
+  const { count } = findSlowness({ candidate: before, control: peers });
+  return computeRate(count(before, 'candidate')) > computeRate(count(peers, 'control')) + delayExcess;
 }
 
 /** A restart fails the calls of a moment, and one side may report a common outage a moment before the other. */

@@ -22,23 +22,20 @@ export function discountNews(intervals: readonly Interval[], symptom: Symptom): 
 }
 
 /**
- * Callers shift their calls during an outage, so one side may get more of it than the other. The candidate is forgiven as many bad
- * calls as the control would have had more, if its calls had come in the candidate's seconds (indirect standardization).
+ * Callers shift their calls during an outage, so one side may get more of it than the other. While `outageRate` of the control's calls
+ * are bad, those of the candidate count only as far as they exceed the control's rate.
  */
-export function discountOutages(intervals: readonly Interval[], symptom: Symptom): number {
-  const own = intervals.map(({ candidate }) => symptom.count(candidate, 'candidate'));
-  const others = intervals.map(({ control }) => symptom.count(control, 'control'));
-  const usualRate = sum(others, ({ bad }) => bad) / (sum(others, ({ all }) => all) || 1);
-  if (usualRate === 0) return 1;
-
-  const rates = others.map((count) => (count.all > 0 ? computeRate(count) : undefined));
+export function discountOutages(intervals: readonly Interval[], symptom: Symptom, outageRate: number): number {
+  const counts = intervals.map(({ control }) => symptom.count(control, 'control'));
+  const rates = counts.map((count) => (count.all > 0 ? computeRate(count) : undefined));
   const fromBefore = fillGaps(rates);
   const fromAfter = fillGaps(rates.toReversed()).reverse();
-  const forgiven = sum(own.entries(), ([at, { all }]) => {
+
+  const forgiven = sum(intervals.entries(), ([at, { candidate }]) => {
     const rate = Math.max(fromBefore[at] as number, fromAfter[at] as number);
-    return all * (rate - usualRate);
+    return rate >= outageRate ? rate * symptom.count(candidate, 'candidate').all : 0;
   });
-  return 1 - Math.min(1, Math.max(0, forgiven) / (sum(own, ({ bad }) => bad) || 1));
+  return Math.max(0, 1 - forgiven / (countBad(intervals, symptom) || 1));
 }
 
 /** A second in which the control had no calls gets the rate of the last one in which it had. */

@@ -65,7 +65,7 @@ function createFailure(outcome: keyof typeof FAILURES): Symptom {
 }
 
 /** Looks for the latency at which the two sides are furthest apart, as the test of Kolmogorov and Smirnov does. */
-function findSlowness({ candidate, control }: Sides<CallCounters>): Symptom {
+export function findSlowness({ candidate, control }: Sides<CallCounters>): Symptom {
   let furthest = { bin: 0, distance: Number.NEGATIVE_INFINITY };
   for (let bin = control.latency.length; bin >= 0; bin--) {
     const allowed = TOLERANCE * computeRate(countFrom(control, bin));
@@ -107,10 +107,7 @@ function createStatusAnswer(name: string): Symptom {
 }
 
 function createBodyAnswer(kind: keyof typeof BODIES): Symptom {
-  return createAnswer(BODIES[kind], ({ statuses, bodies }) => {
-    const all = statuses[GOT_200] ?? 0;
-    return { bad: Math.min(bodies[kind], all), all };
-  });
+  return createAnswer(BODIES[kind], ({ bodies }) => ({ bad: Math.min(bodies[kind], bodies.seen), all: bodies.seen }));
 }
 
 function createAnswer(answer: string, count: Symptom['count']): Symptom {

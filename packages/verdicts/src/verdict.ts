@@ -4,7 +4,7 @@ import { countCalls, type Evidence, type Sample } from './collector.ts';
 import { type Comparison, compareAll } from './comparison.ts';
 import { addSides } from './counters.ts';
 import { pairWithPast } from './past.ts';
-import { type Context, RULES, type Standard, SUSPICIOUS, scaleBadCalls } from './rules.ts';
+import { type Context, RULES, type Standard, scaleBadCalls } from './rules.ts';
 import { boundExcess, weighEvidence } from './statistics.ts';
 
 /** With fewer calls, the peers are no control. */
@@ -38,19 +38,19 @@ export type Verdict = {
 
 export function evaluate({ evidence, past = [], standard, load = 1, isLate }: Case): Verdict {
   const hasPeers = past.length === 0 || countCalls(evidence.samples, 'control') >= PEER_CALLS_MIN;
-  const withPast = past.length > 0 ? pairWithPast(evidence.samples, past) : undefined;
+  const { candidate: now, control: peers } = addSides(evidence.samples);
   const context: Context = {
     standard,
     intervals: evidence.intervals,
     control: hasPeers ? 'peers' : 'past',
-    beforeAndAfter: hasPeers && withPast ? addSides(withPast) : undefined,
+    history: hasPeers && past.length > 0 ? { before: addSides(past).control, now, peers } : undefined,
     load,
   };
 
-  const operations = listOperations(hasPeers ? evidence.samples : (withPast as Sample[]));
+  const operations = listOperations(hasPeers ? evidence.samples : pairWithPast(evidence.samples, past));
   const comparisons = compareAll(operations).map((comparison) => discount(comparison, context));
   const differences = comparisons.filter((found) => !RULES.some((rule) => rule.excuses?.(found, context)));
-  const suspicious = differences.filter(({ table }) => weighEvidence(table) >= SUSPICIOUS);
+  const suspicious = differences.filter(({ table }) => weighEvidence(table) >= standard.suspicious);
 
   const faults = comparisons.filter(({ symptom }) => symptom.aspect !== 'answer');
   const needed = (isLate ? 1 : faults.length) / standard.alpha;

@@ -81,7 +81,9 @@ function findVerdict(trial: ServiceTrial, facts: TrialFacts): [TrialVerdict['ver
 
   const others = `the other instances had ${totals.control.calls}`;
   const reach = measureReach(totals, trial.instances.length / Math.max(1, facts.peers));
-  if (reach === 'kept away') return ['untried', `${figures}, while ${others}`];
+  // Callers that avoid an instance for the errors of a common outage soon return to it.
+  const mayReturn = errors > 0 && !isLate;
+  if (reach === 'kept away') return [mayReturn ? 'wait' : 'untried', `${figures}, while ${others}`];
   if (reach === 'none yet' && findings.quietMs < PROLONGED_MS)
     return ['wait', `waiting for a call to ${who}, because ${others}`];
   if (calls > 0) return ['fine', `${figures}, which is no worse`];

@@ -200,7 +200,10 @@ test('too few calls to the old version are no reason for a rollback', () => {
 test('of two versions that fail in different ways, the one that fails less wins', () => {
   const judgeFailures = (percent: number) => {
     const { report, judge } = createRig(ROLLOUT, { isIdle: true });
-    report('web', 'GET /', { 200: 60, 500: 40 }, { 200: 100 - percent, timeout: percent });
+    for (const _ of [1, 2]) {
+      judge(1);
+      report('web', 'GET /', { 200: 60, 500: 40 }, { 200: 100 - percent, timeout: percent });
+    }
     return judge(610);
   };
   assert.match(judgeFailures(20), /^advance/);
