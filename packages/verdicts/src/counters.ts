@@ -19,7 +19,7 @@ export type CallCounters = {
 };
 
 /** Counters take these fields from a row of a report, or from a cell of the traffic figures. */
-export type Counted = {
+type Counted = {
   readonly [Field in 'statuses' | 'bodies' | 'latency' | 'random' | 'served']?: ReportRow[Field] | undefined;
 };
 
@@ -55,7 +55,13 @@ const GOT = 'got ';
 export const toStatusName = (status: string): string => GOT + status;
 export const classifyName = (name: string): Outcome => classifyStatus(name.slice(GOT.length));
 
-export function toCounters({ statuses = {}, bodies, latency: pairs = [], random, served }: Counted): CallCounters {
+export function toCounters({
+  statuses = {},
+  bodies,
+  latency: pairs = [],
+  random,
+  served,
+}: Counted): CallCounters {
   const counters = createCounters();
   for (const [status, count] of Object.entries(statuses)) {
     counters.calls += count;

@@ -12,5 +12,6 @@ export {
   toCounters,
 } from './counters.ts';
 export { type Period, summarizePast } from './past.ts';
-export { isControlBroken, MOST, OVERLOAD, STANDARDS } from './rules.ts';
+export { isControlBroken } from './rules.ts';
+export { MOST, OVERLOAD, STANDARDS } from './thresholds.ts';
 export { evaluate, type Verdict } from './verdict.ts';

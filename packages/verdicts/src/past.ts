@@ -1,9 +1,9 @@
 /** Finds out how a candidate's instances answered before they changed. */
 import type { Sample } from './collector.ts';
 import { addCounters, type CallCounters, createCounters } from './counters.ts';
-import { SUSPICIOUS } from './rules.ts';
 import { weighEvidence } from './statistics.ts';
 import { listFaults } from './symptoms.ts';
+import { SUSPICIOUS } from './thresholds.ts';
 
 /** The calls during some seconds, by operation. Calls whose operation is not known are under `other`. */
 export type Period = readonly (readonly [operation: string, calls: CallCounters])[];

@@ -1,56 +1,22 @@
-/** The rules by which a candidate's calls are evaluated, with their thresholds. The README says what each has bought in the simulator. */
+/** The rules by which a candidate's calls are evaluated. The README says what each has bought in the simulator. */
 import type { Evidence, Interval, Sample } from './collector.ts';
 import type { Comparison } from './comparison.ts';
-import { addSides, type CallCounters, computeFailureRate, type Side, type Sides, sum } from './counters.ts';
-import { discountNews, discountOutages, discountPauses } from './seconds.ts';
+import { addSides, type CallCounters, computeFailureRate, type Side, sum } from './counters.ts';
+import { discountNews, discountOutages, isLasting, omitNews } from './seconds.ts';
 import { computeRate, weighEvidence } from './statistics.ts';
 import { findSlowness, type Symptom, TOLERANCE } from './symptoms.ts';
+import {
+  FEW,
+  LATEST_INTERVALS,
+  MARGIN,
+  MOST,
+  MUCH,
+  NOISE,
+  OVERLOAD,
+  type Standard,
+  SUSPICIOUS,
+} from './thresholds.ts';
 import { discountVisitors } from './visitors.ts';
-
-/** What a kind of candidate is held to. */
-export type Standard = {
-  /** The chance of a verdict against a candidate that is no worse. All comparisons share it (Bonferroni's correction). */
-  readonly alpha: number;
-  /** With this much evidence, a difference is worth a longer look. */
-  readonly suspicious: number;
-  /** The part of all calls by which the candidate's delays must exceed the control's. */
-  readonly delayExcess: number;
-  /** The same for any symptom. */
-  readonly excess: number;
-  /** Matches the answers that are harm if they take the place of another. */
-  readonly answers: RegExp;
-};
-
-/** Clients cause their own errors and hang up for their own reasons, so such calls must rise by this part of all calls. */
-const NOISE = 0.04;
-/** A symptom that the control's circumstances may explain must rise by this part of all calls. */
-export const MOST = 0.5;
-
-/** With this much evidence, a difference from the past is taken for real. */
-export const SUSPICIOUS = 20;
-
-export const STANDARDS = {
-  /** Callers share their calls fairly between versions, so even a small difference is the version's. */
-  version: { alpha: 1 / 100, suspicious: 3, delayExcess: NOISE, excess: 0, answers: /./ },
-  /** Changes are more frequent than releases, one instance has queues of its own, and a setting may be meant to give other data. */
-  setting: {
-    alpha: 1 / 2000, suspicious: SUSPICIOUS,
-    delayExcess: 0.35,
-    excess: 0,
-    answers: /^got (?:204|3\d\d|HTML|an empty body)$/,
-  },
-} as const satisfies Record<string, Standard>;
-
-/** An operation that fails this part of its calls at the control is out of order. Its quick failures make every real answer look slow. */
-const OUT_OF_ORDER = 0.3;
-/** Nothing shows whether a difference from the past has another cause, so it must concern this part of the calls. */
-const UNCONTROLLED = 0.15;
-/** Fewer bad calls may come from one restart. */
-const BAD_CALLS_MIN = 4;
-/** A pause and the queue behind it last up to this many seconds. */
-const PAUSE_SECONDS = 3;
-/** An instance with this many times the calls of the others may be slow because of its load. */
-export const OVERLOAD = 1.2;
 
 /** What the rules know besides a comparison. */
 export type Context = {
@@ -90,7 +56,7 @@ export const RULES: readonly Rule[] = [
 /** The control's failures are no standard for an operation that the candidate adds or repairs. */
 function isRepaired(operation: readonly Sample[]): boolean {
   const { candidate, control } = addSides(operation);
-  return computeFailureRate(control) - computeFailureRate(candidate) >= OUT_OF_ORDER;
+  return computeFailureRate(control) - computeFailureRate(candidate) >= MUCH;
 }
 
 /** Nor does it matter in which way calls fail that are out of order on both sides. */
@@ -99,7 +65,7 @@ function isOutOfOrder({ samples, symptom }: Comparison): boolean {
 
   const { candidate, control } = addSides(samples);
   const rate = computeFailureRate(control);
-  return rate >= OUT_OF_ORDER && computeFailureRate(candidate) < rate + UNCONTROLLED;
+  return rate >= MUCH && computeFailureRate(candidate) < rate + MARGIN;
 }
 
 function forgiveOutages(comparison: Comparison, { intervals }: Context): Comparison {
@@ -108,7 +74,7 @@ function forgiveOutages(comparison: Comparison, { intervals }: Context): Compari
   const usualPart = computeRate(table.control) / computeRate(table.candidate);
   if (symptom.aspect === 'answer' || !(usualPart < 1)) return comparison;
 
-  return scaleBadCalls(comparison, Math.min(1, usualPart + discountOutages(intervals, symptom, OUT_OF_ORDER)));
+  return scaleBadCalls(comparison, Math.min(1, usualPart + discountOutages(intervals, symptom, MUCH)));
 }
 
 export function scaleBadCalls(comparison: Comparison, part: number): Comparison {
@@ -118,12 +84,12 @@ export function scaleBadCalls(comparison: Comparison, part: number): Comparison 
 
 function isSmall({ symptom, table }: Comparison, context: Context): boolean {
   const usual = computeRate(table.control);
-  const allowed = Math.max(TOLERANCE * usual, usual + findExcess(symptom, context));
+  const allowed = TOLERANCE * usual + findExcess(symptom, context);
   return table.control.all === 0 || computeRate(table.candidate) <= allowed;
 }
 
 function findExcess({ aspect, isDelay, answer = '' }: Symptom, { standard, control }: Context): number {
-  const least = Math.max(standard.excess, control === 'past' ? UNCONTROLLED : 0);
+  const least = Math.max(standard.excess, control === 'past' ? MARGIN : 0);
   if (aspect === 'answer') return standard.answers.test(answer) ? MOST : 1;
   if (isDelay) return Math.max(least, standard.delayExcess);
   return Math.max(least, aspect === 'errors' ? 0 : NOISE);
@@ -138,7 +104,7 @@ function isHabit({ symptom, table }: Comparison, { history, standard }: Context)
 
   const candidate = symptom.count(now, 'candidate');
   const control = symptom.count(before, 'control');
-  const mayBeOld = control.bad > 0 || computeRate(table.candidate) < OUT_OF_ORDER;
+  const mayBeOld = control.bad > 0 || computeRate(table.candidate) < MUCH;
   return mayBeOld && weighEvidence({ candidate, control }) < SUSPICIOUS;
 }
 
@@ -149,19 +115,28 @@ function wasSlower(before: CallCounters, peers: CallCounters, { delayExcess }: S
 
 /** A restart fails the calls of a moment, and one side may report a common outage a moment before the other. */
 function forgiveBursts({ symptom, counted }: Comparison, { intervals }: Context): number {
-  if (counted.candidate.bad < BAD_CALLS_MIN) return 0;
-  return symptom.isDelay
-    ? discountPauses(intervals, symptom, PAUSE_SECONDS)
-    : discountNews(intervals, symptom);
+  if (counted.candidate.bad < FEW) return 0;
+  return symptom.isDelay ? Number(isLasting(intervals, symptom)) : discountNews(intervals, symptom);
 }
 
 /** Says whether the control keeps failing far more of its calls than the candidate, so that a rollback would make things worse. */
 export function isControlBroken({ intervals }: Evidence): boolean {
   // Callers avoid a side that fails, so its few latest calls would vanish among its earlier ones. Each second weighs the same instead.
   const measure = (side: Side): number => {
-    const latest = intervals.filter((interval) => interval[side].calls > 0).slice(-LATEST_SECONDS);
+    const latest = intervals.filter((interval) => interval[side].calls > 0).slice(-LATEST_INTERVALS);
     return sum(latest, (interval) => computeFailureRate(interval[side])) / latest.length;
   };
   return measure('control') - measure('candidate') >= MOST;
 }
-const LATEST_SECONDS = 10;
+
+/** Without a control, a candidate is presumed bad if most of its calls are errors. `before` has what little is known of its past. */
+export function failsOutright({ samples, intervals }: Evidence, before: CallCounters): boolean {
+  const { candidate, control } = addSides(samples);
+  if (control.calls >= FEW || computeFailureRate(before) >= MUCH) return false;
+
+  const errors = countErrors(addSides(omitNews(intervals)).candidate);
+  return errors >= FEW && countErrors(candidate) > MOST * candidate.calls;
+}
+
+const countErrors = ({ outcomes }: CallCounters): number =>
+  outcomes.serverError + outcomes.timeout + outcomes.connectionError;

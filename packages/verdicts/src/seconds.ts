@@ -2,30 +2,47 @@
 import { groupBy } from '@muster/base';
 import type { Interval } from './collector.ts';
 import { sum } from './counters.ts';
-import { computeRate } from './statistics.ts';
+import { type Count, computeRate } from './statistics.ts';
 import type { Symptom } from './symptoms.ts';
+import { LASTING_INTERVALS } from './thresholds.ts';
 
 const countBad = (intervals: readonly Interval[], symptom: Symptom): number =>
   sum(intervals, ({ candidate }) => symptom.count(candidate, 'candidate').bad);
 
-/** The `spared` worst seconds count only as much as the next worst. */
-export function discountPauses(intervals: readonly Interval[], symptom: Symptom, spared: number): number {
-  const seconds = groupBy(intervals, ({ second }) => Math.floor(second));
-  const counts = [...seconds.values()].map((own) => countBad(own, symptom)).sort((a, b) => b - a);
-  const most = counts[spared] ?? 0;
-  return sum(counts, (bad) => Math.min(bad, most)) / (sum(counts, Number) || 1);
+/** Says whether each third of the latest intervals has had the symptom at least half as often as all of them. */
+export function isLasting(intervals: readonly Interval[], symptom: Symptom): boolean {
+  if (intervals.length < LASTING_INTERVALS) return false;
+
+  const counts = intervals
+    .slice(-2 * LASTING_INTERVALS)
+    .map(({ candidate }) => symptom.count(candidate, 'candidate'));
+  const thirds = groupBy([...counts.entries()], ([at]) => Math.floor((3 * at) / counts.length));
+  const whole = addUp(counts);
+  const parts = [...thirds.values()].map((third) => addUp(third.map(([, count]) => count)));
+  return parts.every(({ bad, all }) => 2 * bad >= computeRate(whole) * all);
 }
 
-/** The calls of the open interval and of the one before it do not count yet. */
+const addUp = (counts: readonly Count[]): Count => ({
+  bad: sum(counts, ({ bad }) => bad),
+  all: sum(counts, ({ all }) => all),
+});
+
+/** Leaves out the open interval and the one before it, so that the other side has had a whole interval to report the same. */
+export const omitNews = (intervals: readonly Interval[]): Interval[] => intervals.slice(0, -2);
+
 export function discountNews(intervals: readonly Interval[], symptom: Symptom): number {
-  return countBad(intervals.slice(0, -2), symptom) / (countBad(intervals, symptom) || 1);
+  return countBad(omitNews(intervals), symptom) / (countBad(intervals, symptom) || 1);
 }
 
 /**
  * Callers shift their calls during an outage, so one side may get more of it than the other. While `outageRate` of the control's calls
  * are bad, those of the candidate count only as far as they exceed the control's rate.
  */
-export function discountOutages(intervals: readonly Interval[], symptom: Symptom, outageRate: number): number {
+export function discountOutages(
+  intervals: readonly Interval[],
+  symptom: Symptom,
+  outageRate: number,
+): number {
   const counts = intervals.map(({ control }) => symptom.count(control, 'control'));
   const rates = counts.map((count) => (count.all > 0 ? computeRate(count) : undefined));
   const fromBefore = fillGaps(rates);

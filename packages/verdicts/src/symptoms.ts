@@ -107,7 +107,10 @@ function createStatusAnswer(name: string): Symptom {
 }
 
 function createBodyAnswer(kind: keyof typeof BODIES): Symptom {
-  return createAnswer(BODIES[kind], ({ bodies }) => ({ bad: Math.min(bodies[kind], bodies.seen), all: bodies.seen }));
+  return createAnswer(BODIES[kind], ({ bodies }) => ({
+    bad: Math.min(bodies[kind], bodies.seen),
+    all: bodies.seen,
+  }));
 }
 
 function createAnswer(answer: string, count: Symptom['count']): Symptom {

@@ -1,17 +1,12 @@
 /** Gives the verdict on a candidate's calls. */
 import { groupBy } from '@muster/base';
-import { countCalls, type Evidence, type Sample } from './collector.ts';
+import type { Evidence, Sample } from './collector.ts';
 import { type Comparison, compareAll } from './comparison.ts';
 import { addSides } from './counters.ts';
 import { pairWithPast } from './past.ts';
-import { type Context, RULES, type Standard, scaleBadCalls } from './rules.ts';
+import { type Context, failsOutright, RULES, scaleBadCalls } from './rules.ts';
 import { boundExcess, weighEvidence } from './statistics.ts';
-
-/** With fewer calls, the peers are no control. */
-const PEER_CALLS_MIN = 5;
-/** A candidate is cleared once it is shown to spoil less than `MARGIN` of each operation that has had `FREQUENT` calls. */
-const MARGIN = 0.1;
-const FREQUENT = 200;
+import { FEW, FREQUENT, MARGIN, type Standard } from './thresholds.ts';
 
 export type Case = {
   /** The calls to the candidate and to its peers. */
@@ -30,6 +25,8 @@ export type Verdict = {
   readonly control: Context['control'];
   /** The comparisons that prove the candidate worse. */
   readonly proven: readonly Comparison[];
+  /** Whether the candidate fails most calls, while hardly any are known to compare them with. */
+  readonly failsOutright: boolean;
   /** A comparison that is suspicious at least. */
   readonly suspicious: Comparison | undefined;
   /** A comparison that needs more calls to rule out a defect in a tenth of them. */
@@ -37,13 +34,14 @@ export type Verdict = {
 };
 
 export function evaluate({ evidence, past = [], standard, load = 1, isLate }: Case): Verdict {
-  const hasPeers = past.length === 0 || countCalls(evidence.samples, 'control') >= PEER_CALLS_MIN;
   const { candidate: now, control: peers } = addSides(evidence.samples);
+  const { control: before } = addSides(past);
+  const hasPeers = before.calls === 0 || peers.calls >= FEW;
   const context: Context = {
     standard,
     intervals: evidence.intervals,
     control: hasPeers ? 'peers' : 'past',
-    history: hasPeers && past.length > 0 ? { before: addSides(past).control, now, peers } : undefined,
+    history: hasPeers && before.calls > 0 ? { before, now, peers } : undefined,
     load,
   };
 
@@ -58,6 +56,7 @@ export function evaluate({ evidence, past = [], standard, load = 1, isLate }: Ca
   return {
     control: context.control,
     proven: suspicious.filter((found) => weighProof(found, context) >= needed),
+    failsOutright: failsOutright(evidence, before),
     suspicious: suspicious[0],
     uncleared: [...suspicious, ...frequent].find(({ table }) => boundExcess(table) >= MARGIN),
   };

@@ -36,7 +36,7 @@ export class Harm implements TrialEvaluator {
       .listRunningRollouts()
       .find((running) => running.ns === ns && running.service === service);
     const wallMs = context.clock.wallMs();
-    const rows = traffic?.result.rows ?? [];
+    const rows = [...this.#listCalledInTrials({ ns, service }), ...(traffic?.result.rows ?? [])];
     const state = { instances, traffic: rows, canary: canary?.rollout.version, isDeploying, wallMs };
     const seen = new Set(rows.filter(({ calls }) => calls > 0).map(({ instance }) => instance));
     return rankInstances(ids, state).map((id) => ({ id, isSeen: seen.has(id) }));
@@ -52,17 +52,25 @@ export class Harm implements TrialEvaluator {
     const last = inquiry.observations.find(asked)?.question;
     const vitals = noteVitals(last?.step === asked.step ? (last.notes as Vitals) : undefined, trial, all);
     const question = { ...asked, notes: vitals };
-    const findings = await inquiry.gather(question);
+    const { findings, isStale } = await inquiry.gather(question);
 
     const onTrial = new Set(trial.instances);
     const verdict = decide(trial, {
       findings,
+      isStale,
       peers: countPeers(trial, all),
       ailment: await this.#confirm(findAilments(vitals, trial, all), question),
       checkMs: measureCheckMs(all.filter(({ id }) => onTrial.has(id))),
     });
     if (verdict.verdict === 'fine') await inquiry.gather({ ...question, hasPassed: true });
     return verdict;
+  }
+
+  /** The traffic figures lack the calls that only an instance's metrics have shown. */
+  #listCalledInTrials(service: ServiceId) {
+    const trials = this.#registry.inquiry.observations.listTrials(service);
+    const ids = trials.flatMap((trial) => trial.reportAll().called.control);
+    return ids.map((instance) => ({ instance, calls: 1, errors: 0, p50Ms: null }));
   }
 
   /** Only the events tell an instance that has expired from one that has been deregistered. */

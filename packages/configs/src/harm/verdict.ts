@@ -38,6 +38,8 @@ const IF_MEANT = '. If that is meant, make the change again with --now';
 type TrialFacts = {
   /** What the clients of all servers have reported. */
   readonly findings: Findings;
+  /** Whether the other servers' part of the findings is old, as while one of them hangs. */
+  readonly isStale?: boolean;
   /** The number of the service's other instances that serve. */
   readonly peers: number;
   /** An instance on trial that has fallen ill or has expired. */
@@ -67,13 +69,18 @@ function findVerdict(trial: ServiceTrial, facts: TrialFacts): [TrialVerdict['ver
   const who = nameInstances(trial.instances);
   const isLate = trial.overtimeMs >= PROLONGED_MS;
   const verdicts = evaluateSources(findings, isLate);
-  for (const [direction, { proven, control }] of verdicts)
-    if (proven[0]) return ['harm', describeHarm(`calls ${direction} ${who}`, proven[0], control)];
+  for (const [direction, { proven, control, failsOutright }] of verdicts) {
+    const calls = `calls ${direction} ${who}`;
+    if (proven[0]) return ['harm', describeHarm(calls, proven[0], control)];
+    if (failsOutright)
+      return ['harm', `${calls} fail: most were errors, and too few are known to compare them with`];
+  }
 
   const { totals } = chooseFullest(findings);
   const { calls, errors } = totals.candidate;
   const figures = calls > 0 ? `${who} had ${errors} errors in ${calls} calls` : `no call to ${who} was seen`;
   if (trial.overtimeMs < 0) return ['wait', figures];
+  if (facts.isStale) return ['wait', 'waiting for the other servers to tell what they have seen'];
 
   const suspicious = verdicts.map(([, verdict]) => verdict.suspicious).find(Boolean);
   if (suspicious && !isLate)

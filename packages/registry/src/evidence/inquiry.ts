@@ -3,11 +3,14 @@ import { type Clock, type Steps, waitAtMost } from '@muster/base';
 import type { PeerQueries } from '../store/peer-queries.ts';
 import type { Observation } from './observation.ts';
 import type { Observations } from './observations.ts';
-import { type Findings, mergeFindings, namePhase, type Question } from './question.ts';
+import { type Findings, namePhase, type Question } from './question.ts';
 
 /** A server that hangs delays a verdict by at most this time. */
 export const PATIENCE_MS = 500;
 const QUESTIONS_MAX = 16;
+
+/** The sum of all servers' findings. It `isStale` if the others have not been heard just now. */
+type Gathered = { readonly findings: Findings; readonly isStale: boolean };
 
 export class Inquiry {
   /** What this server observes. */
@@ -26,24 +29,27 @@ export class Inquiry {
   }
 
   /** Has all servers observe a candidate, unless they do already, and adds up what they have seen. It never rejects. */
-  async gather(question: Question): Promise<Findings> {
+  async gather(question: Question): Promise<Gathered> {
     const observation = this.observations.observe(question);
 
     // An answer that comes too late counts in the next round. A question that has not been sent by then is dropped.
     const client = { connection: this, aborted: false };
-    const asking = this.#ask(observation, client).catch(() => {});
+    const asking = this.#ask(observation, client);
     await waitAtMost(this.#clock, PATIENCE_MS, asking);
     client.aborted = true;
 
-    return mergeFindings([observation.report(), ...observation.others.values()]);
+    const isStale = this.#clock.nowMs() - observation.answeredAtMs > 2 * PATIENCE_MS;
+    return { findings: observation.reportAll(), isStale };
   }
 
   async #ask(observation: Observation, client: { connection: object; aborted: boolean }): Promise<void> {
     const { question } = observation;
-    const answers = (await this.#query.ask(question, client)) ?? [];
+    const answers = await this.#query.ask(question, client)?.catch(() => undefined);
+    if (answers === undefined && client.aborted) return;
     if (namePhase(observation.question) !== namePhase(question)) return;
 
-    for (const { server, report } of answers) if (report) observation.others.set(server, report);
+    observation.answeredAtMs = this.#clock.nowMs();
+    for (const { server, report } of answers ?? []) if (report) observation.others.set(server, report);
   }
 
   *#report(questions: readonly Question[]): Steps<Findings[]> {

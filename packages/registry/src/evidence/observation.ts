@@ -6,7 +6,14 @@ import { Counters } from '../traffic/counters.ts';
 import type { Report } from '../traffic/traffic-table.ts';
 import type { CallsByService } from './outgoing-calls.ts';
 import type { TrialPast } from './past.ts';
-import { type Findings, namePhase, type Question, type Source, type SourceName } from './question.ts';
+import {
+  type Findings,
+  mergeFindings,
+  namePhase,
+  type Question,
+  type Source,
+  type SourceName,
+} from './question.ts';
 import { placeInCanary, placeInTrial } from './sides.ts';
 
 /** A sample of this many instances on each side shows how the calls are spread. */
@@ -27,6 +34,8 @@ export class Observation {
   askedAtMs = 0;
   /** The latest findings of the other servers, if this one has asked them. One that does not answer keeps its last, so that its silence promotes nothing. */
   readonly others = new Map<string, Findings>();
+  /** The time at which the other servers last answered about the present phase. */
+  answeredAtMs = Number.NEGATIVE_INFINITY;
   /** The calls before a trial. A canary has none. */
   readonly past: TrialPast | undefined;
   readonly #clock: Pick<Clock, 'nowMs' | 'wallMs'>;
@@ -64,6 +73,7 @@ export class Observation {
   #beginPhase(): void {
     this.#phase = createPhase(this.#clock.nowMs());
     this.others.clear();
+    this.answeredAtMs = Number.NEGATIVE_INFINITY;
   }
 
   #beginStep(): void {
@@ -128,6 +138,11 @@ export class Observation {
       called: { candidate: [...called.candidate], control: [...called.control] },
       isUncounted: this.#isUncounted,
     };
+  }
+
+  /** Adds what the other servers have last answered. */
+  reportAll(): Findings {
+    return mergeFindings([this.report(), ...this.others.values()]);
   }
 
   #reportSource(name: SourceName, past: Source['past'] = []): Source {

@@ -198,7 +198,7 @@ export class Rollouts {
 
   async #decide(name: ServiceId, rollout: Rollout, instances: readonly Instance[]): Promise<Verdict> {
     const { inquiry, context } = this.#host;
-    const findings = await inquiry.gather(toQuestion(name, rollout));
+    const { findings } = await inquiry.gather(toQuestion(name, rollout));
     return decide(rollout, findings, measureCapacity(rollout.version, instances, context.clock.wallMs()));
   }
 
