@@ -1,4 +1,4 @@
-/** The rules by which a candidate's calls are evaluated. The README says what each has bought in the simulator. */
+/** The rules by which a candidate's calls are evaluated. `npm run sim:verdicts -- --without NAME` shows what each buys. */
 import type { Evidence, Interval, Sample } from './collector.ts';
 import type { Comparison } from './comparison.ts';
 import { addSides, type CallCounters, computeFailureRate, type Side, sum } from './counters.ts';
@@ -7,7 +7,7 @@ import { computeRate, weighEvidence } from './statistics.ts';
 import { findSlowness, type Symptom, TOLERANCE } from './symptoms.ts';
 import {
   FEW,
-  LATEST_INTERVALS,
+  LASTING_INTERVALS,
   MARGIN,
   MOST,
   MUCH,
@@ -42,12 +42,12 @@ export type Rule = {
   proves?(comparison: Comparison, context: Context): number;
 };
 
+/** The rules that set calls aside. The control, the proof and the clearance are in `verdict.ts`, and like is paired with like in `comparison.ts`. */
 export const RULES: readonly Rule[] = [
-  { name: 'repair', omits: isRepaired },
+  { name: 'out of order', omits: isRepaired, excuses: isOutOfOrder },
   { name: 'visitors', discounts: (found) => ({ ...found, table: discountVisitors(found.counted) }) },
   { name: 'outage', discounts: forgiveOutages },
   { name: 'size', excuses: isSmall },
-  { name: 'disorder', excuses: isOutOfOrder },
   { name: 'habit', excuses: isHabit },
   { name: 'load', excuses: ({ symptom }, { load }) => symptom.isDelay && load > OVERLOAD },
   { name: 'burst', proves: forgiveBursts },
@@ -123,7 +123,7 @@ function forgiveBursts({ symptom, counted }: Comparison, { intervals }: Context)
 export function isControlBroken({ intervals }: Evidence): boolean {
   // Callers avoid a side that fails, so its few latest calls would vanish among its earlier ones. Each second weighs the same instead.
   const measure = (side: Side): number => {
-    const latest = intervals.filter((interval) => interval[side].calls > 0).slice(-LATEST_INTERVALS);
+    const latest = intervals.filter((interval) => interval[side].calls > 0).slice(-LASTING_INTERVALS);
     return sum(latest, (interval) => computeFailureRate(interval[side])) / latest.length;
   };
   return measure('control') - measure('candidate') >= MOST;

@@ -6,20 +6,18 @@ export const FEW = 4;
 export const NOISE = 0.04;
 /** A defect in this part of an operation's calls must not pass. It is also what a difference from the past may owe to other causes. */
 export const MARGIN = 0.1;
-/** This part of the calls is much. Failing it is an outage, and one instance's queue can delay it. */
+/** A side that fails this part of its calls has an outage. */
 export const MUCH = 0.3;
 /** A symptom that has innocent causes at any smaller size, such as another answer, must rise by this part of all calls. */
 export const MOST = 0.5;
 /** An operation with this many calls in all steps is worth the wait that clears it. */
-export const FREQUENT = 200;
-/** A pause or a queue seldom lasts for this many intervals, which is 7 s of steady calls. */
+export const FREQUENT = 120;
+/** What goes on for this many intervals, which is 7 s of steady calls, is no pause and seldom a queue. */
 export const LASTING_INTERVALS = 14;
 /** An instance with this many times the calls of the others may be slow because of its load. */
 export const OVERLOAD = 1.2;
 /** With this much evidence, two sets of an instance's calls are taken to differ. */
 export const SUSPICIOUS = 20;
-/** The latest so many intervals with calls show how a side does now. */
-export const LATEST_INTERVALS = 10;
 
 /** The standard to which a kind of candidate is held. */
 export type Standard = {
@@ -42,7 +40,7 @@ export const STANDARDS = {
   setting: {
     alpha: 1 / 2000,
     suspicious: SUSPICIOUS,
-    delayExcess: MUCH,
+    delayExcess: 0.25,
     excess: 0,
     answers: /^got (?:204|3\d\d|HTML|an empty body)$/,
   },

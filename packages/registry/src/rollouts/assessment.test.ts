@@ -25,7 +25,7 @@ function createRig(step = ROLLOUT, { isIdle = false } = {}) {
   const observation = new Observation(toQuestion(ORDERS, step), clock);
   let rollout = step;
   const enter = (next: Rollout) => observation.update(toQuestion(ORDERS, (rollout = next)));
-  /** No single second decides, so half of the calls come a second later. */
+  /** A report takes a second, and has half of its calls at each end. */
   const add = (caller: string, rows: readonly ReportRow[]) => {
     for (const round of [Math.ceil, Math.floor]) {
       const halves = rows.map((row) => {
@@ -78,20 +78,19 @@ function createRig(step = ROLLOUT, { isIdle = false } = {}) {
     });
     return `${action}: ${reason}`;
   };
+  /** Goes on for longer than a pause or a queue would. */
+  const keep = (act: () => void) => Array.from({ length: 30 }, act);
   if (!isIdle) browse();
-  return { observation, enter, add, report, browse, judge };
+  return { observation, enter, add, report, browse, judge, keep };
 }
 
 for (const status of ['UNIMPLEMENTED', '404', 'timeout', 'reset', 'cancelled', 'pending'])
   test(`busy callers do not outvote one whose calls get ${status}`, () => {
-    const { report, judge } = createRig();
-    for (const _ of [1, 2]) {
-      judge(1);
-      report('checkout', 'GET /', { OK: 4 }, { [status]: 4 });
-    }
+    const { report, judge, keep } = createRig();
+    keep(() => report('checkout', 'GET /', { OK: 2 }, { [status]: 2 }));
     assert.match(
       judge(),
-      new RegExp(`^roll back: .*GET / from checkout got ${status} in 8 of 8 calls, against 0 of 8`),
+      new RegExp(`^roll back: .*GET / from checkout got ${status} in 60 of 60 calls, against 0 of 60`),
     );
   });
 
@@ -121,11 +120,11 @@ test('an operation that has been frequent in earlier steps must be cleared in th
 });
 
 test('slowness counts unless it is one pause, a warm-up, or the load of too few instances', () => {
-  const { report, judge } = createRig();
-  for (const _ of [1, 2]) {
-    assert.match(judge(1), /^wait: comparing/);
-    report('shop', 'GET /a', { 200: 100 }, { 200: 100 }, [400, 600]);
-  }
+  const { report, judge, keep } = createRig();
+  const reportSlow = () => report('shop', 'GET /a', { 200: 100 }, { 200: 100 }, [400, 600]);
+  reportSlow();
+  assert.match(judge(1), /^wait: comparing/);
+  keep(reportSlow);
   assert.match(judge(), /^roll back: 2 is slower: GET \/a from shop took over/);
   assert.match(judge(0, { warming: 1 }), /^wait: .*warming up/);
   assert.match(judge(0, { percent: 20 }), /^wait: .*2 needs 4 instances for 50 % of the calls, and has 1/);
@@ -199,11 +198,8 @@ test('too few calls to the old version are no reason for a rollback', () => {
 
 test('of two versions that fail in different ways, the one that fails less wins', () => {
   const judgeFailures = (percent: number) => {
-    const { report, judge } = createRig(ROLLOUT, { isIdle: true });
-    for (const _ of [1, 2]) {
-      judge(1);
-      report('web', 'GET /', { 200: 60, 500: 40 }, { 200: 100 - percent, timeout: percent });
-    }
+    const { report, judge, keep } = createRig(ROLLOUT, { isIdle: true });
+    keep(() => report('web', 'GET /', { 200: 60, 500: 40 }, { 200: 100 - percent, timeout: percent }));
     return judge(610);
   };
   assert.match(judgeFailures(20), /^advance/);
