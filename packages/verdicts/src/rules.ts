@@ -49,7 +49,7 @@ export const RULES: readonly Rule[] = [
   { name: 'outage', discounts: forgiveOutages },
   { name: 'size', excuses: isSmall },
   { name: 'habit', excuses: isHabit },
-  { name: 'load', excuses: ({ symptom }, { load }) => symptom.isDelay && load > OVERLOAD },
+  { name: 'load', excuses: ({ symptom }, { load }) => symptom.delay !== undefined && load > OVERLOAD },
   { name: 'burst', proves: forgiveBursts },
 ];
 
@@ -88,10 +88,10 @@ function isSmall({ symptom, table }: Comparison, context: Context): boolean {
   return table.control.all === 0 || computeRate(table.candidate) <= allowed;
 }
 
-function findExcess({ aspect, isDelay, answer = '' }: Symptom, { standard, control }: Context): number {
+function findExcess({ aspect, delay, answer = '' }: Symptom, { standard, control }: Context): number {
   const least = Math.max(standard.excess, control === 'past' ? MARGIN : 0);
   if (aspect === 'answer') return standard.answers.test(answer) ? MOST : 1;
-  if (isDelay) return Math.max(least, standard.delayExcess);
+  if (delay) return Math.max(least, delay === 'slow' ? standard.slowExcess : standard.stallExcess);
   return Math.max(least, aspect === 'errors' ? 0 : NOISE);
 }
 
@@ -108,15 +108,15 @@ function isHabit({ symptom, table }: Comparison, { history, standard }: Context)
   return mayBeOld && weighEvidence({ candidate, control }) < SUSPICIOUS;
 }
 
-function wasSlower(before: CallCounters, peers: CallCounters, { delayExcess }: Standard): boolean {
+function wasSlower(before: CallCounters, peers: CallCounters, { slowExcess }: Standard): boolean {
   const { count } = findSlowness({ candidate: before, control: peers });
-  return computeRate(count(before, 'candidate')) > computeRate(count(peers, 'control')) + delayExcess;
+  return computeRate(count(before, 'candidate')) > computeRate(count(peers, 'control')) + slowExcess;
 }
 
 /** A restart fails the calls of a moment, and one side may report a common outage a moment before the other. */
 function forgiveBursts({ symptom, counted }: Comparison, { intervals }: Context): number {
   if (counted.candidate.bad < FEW) return 0;
-  return symptom.isDelay ? Number(isLasting(intervals, symptom)) : discountNews(intervals, symptom);
+  return symptom.delay ? Number(isLasting(intervals, symptom)) : discountNews(intervals, symptom);
 }
 
 /** Says whether the control keeps failing far more of its calls than the candidate, so that a rollback would make things worse. */

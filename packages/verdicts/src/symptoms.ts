@@ -20,8 +20,8 @@ const SLOW_MS = 5;
 export type Symptom = {
   /** What differs. All but `errors` may be meant. */
   readonly aspect: 'errors' | 'client errors' | 'answer' | 'speed';
-  /** Whether a queue or a pause can cause it, as they do slow calls and timeouts. */
-  readonly isDelay: boolean;
+  /** It is present if a queue or a pause can cause the symptom. A `stall` is a call that has got no whole answer in time. */
+  readonly delay?: 'slow' | 'stall';
   /** For the aspect `answer`, the one that is counted, such as `got 302` or `got HTML`. */
   readonly answer?: string;
   /** Counts the calls of one side. */
@@ -30,12 +30,12 @@ export type Symptom = {
   describe(counters: CallCounters): string;
 };
 
-const FAILURES: Record<Exclude<Outcome, 'success'>, Pick<Symptom, 'aspect' | 'isDelay'>> = {
-  serverError: { aspect: 'errors', isDelay: false },
-  connectionError: { aspect: 'errors', isDelay: false },
-  timeout: { aspect: 'errors', isDelay: true },
-  clientError: { aspect: 'client errors', isDelay: false },
-  unfinished: { aspect: 'speed', isDelay: true },
+const FAILURES: Record<Exclude<Outcome, 'success'>, Pick<Symptom, 'aspect' | 'delay'>> = {
+  serverError: { aspect: 'errors' },
+  connectionError: { aspect: 'errors' },
+  timeout: { aspect: 'errors', delay: 'stall' },
+  clientError: { aspect: 'client errors' },
+  unfinished: { aspect: 'speed', delay: 'stall' },
 };
 
 const FAILURE_SYMPTOMS = (Object.keys(FAILURES) as (keyof typeof FAILURES)[]).map(createFailure);
@@ -78,7 +78,7 @@ export function findSlowness({ candidate, control }: Sides<CallCounters>): Sympt
   const bins = { candidate: toBin(slowMs), control: furthest.bin };
   return {
     aspect: 'speed',
-    isDelay: true,
+    delay: 'slow',
     count: (counters, side) => countFrom(counters, bins[side]),
     describe: () => `took over ${Math.round(slowMs)} ms`,
   };
@@ -114,5 +114,5 @@ function createBodyAnswer(kind: keyof typeof BODIES): Symptom {
 }
 
 function createAnswer(answer: string, count: Symptom['count']): Symptom {
-  return { aspect: 'answer', isDelay: false, answer, count, describe: () => answer };
+  return { aspect: 'answer', answer, count, describe: () => answer };
 }

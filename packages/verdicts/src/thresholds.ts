@@ -25,8 +25,10 @@ export type Standard = {
   readonly alpha: number;
   /** With this much evidence, a difference is worth a longer look. */
   readonly suspicious: number;
-  /** The part of all calls by which the candidate's delays must exceed the control's. */
-  readonly delayExcess: number;
+  /** The part of all calls by which the candidate's slow calls must exceed what is tolerated. */
+  readonly slowExcess: number;
+  /** The same for calls that time out or stay unfinished. */
+  readonly stallExcess: number;
   /** The same for any symptom. */
   readonly excess: number;
   /** Matches the answers that are harm if they take the place of another. */
@@ -35,12 +37,13 @@ export type Standard = {
 
 export const STANDARDS = {
   /** Callers share their calls fairly between versions, so even a small difference is the version's. A release has time for a closer look. */
-  version: { alpha: 1 / 100, suspicious: 3, delayExcess: NOISE, excess: 0, answers: /./ },
+  version: { alpha: 1 / 100, suspicious: 3, slowExcess: NOISE, stallExcess: NOISE, excess: 0, answers: /./ },
   /** Changes are more frequent than releases, one instance has queues of its own, and a setting may be meant to give other data. */
   setting: {
     alpha: 1 / 2000,
     suspicious: SUSPICIOUS,
-    delayExcess: 0.25,
+    slowExcess: 0.25,
+    stallExcess: MUCH,
     excess: 0,
     answers: /^got (?:204|3\d\d|HTML|an empty body)$/,
   },

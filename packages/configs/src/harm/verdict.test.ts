@@ -17,8 +17,9 @@ function createTrial(peers: number) {
   const reporters = new Map(
     ['a', 'b'].map((id) => [id, { listInstances: () => [{ ...ORDERS, namespace: 'default', id }] }]),
   );
-  const candidate = { instances: ['a'], versions: [''], isAlone: peers === 0, isTaking: false };
-  const observe = () => observations.observe({ ...ORDERS, id: 'r', step: '0', candidate });
+  const candidate = { instances: ['a'], versions: [''], isAlone: peers === 0 };
+  const observe = (isTaking = false) =>
+    observations.observe({ ...ORDERS, id: 'r', step: '0', candidate: { ...candidate, isTaking } });
 
   const report = (id: string, statuses: Statuses, fields: Partial<ReportRow>) => {
     const calls = Object.values(statuses).reduce((a, b) => a + b, 0);
@@ -35,6 +36,7 @@ function createTrial(peers: number) {
 
   /** Calls `act` twice a second, until the trial has a verdict. */
   const run = (act: (second: number) => void) => {
+    observe(true);
     observe();
     for (let second = 0; second < 300; second += 0.5) {
       act(second);

@@ -18,6 +18,7 @@ const TRIAL: Question = {
   id: 'trial',
   candidate: { instances: ['a'], versions: ['2'], isAlone: false, isTaking: false },
 };
+const TAKING = { ...TRIAL, candidate: { ...TRIAL.candidate, isTaking: true } } as Question;
 const FAILED = { service: 'orders', version: '2', calls: 9, errors: 9, statuses: { 500: 9 } };
 
 function createServer() {
@@ -60,7 +61,7 @@ test('a call that both its caller and its instance report counts once in each so
 
 test("calls from before a trial are its past, but not the trial's own calls that a client brings from another server", () => {
   const { observations, report } = createServer();
-  const trial = observations.observe(TRIAL);
+  const trial = observations.observe(TAKING);
 
   report({ ...FAILED, instance: 'a', trial: 1, onTrial: true });
   assert.deepEqual(countCalls(trial.report().calls), [0, 0, 0]);
@@ -68,12 +69,15 @@ test("calls from before a trial are its past, but not the trial's own calls that
   assert.deepEqual(countCalls(trial.report().calls), [0, 0, 9]);
 });
 
+test('a server that hears of a trial late, as after its restart, takes no calls for its past', () => {
+  const { observations, report } = createServer();
+  report({ ...FAILED, instance: 'a' });
+  assert.deepEqual(countCalls(observations.observe(TRIAL).report().calls), [0, 0, 0]);
+});
+
 test('calls to an instance that is still taking the value do not count as having tried it', () => {
   const { observations, frames, report } = createServer();
-  observations.observe({
-    ...TRIAL,
-    candidate: { ...TRIAL.candidate, isTaking: true } as Question['candidate'],
-  });
+  observations.observe(TAKING);
   report({ ...FAILED, instance: 'a', trial: frames[0]?.since as number, onTrial: true });
 
   assert.equal(observations.observe(TRIAL).report().calls.totals.candidate.calls, 0);

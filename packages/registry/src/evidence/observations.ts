@@ -6,7 +6,7 @@ import type { Report, TrafficTable } from '../traffic/traffic-table.ts';
 import { Observation } from './observation.ts';
 import { OutgoingCalls } from './outgoing-calls.ts';
 import { listSlots, type Slot, TrialPast } from './past.ts';
-import type { Question } from './question.ts';
+import type { InstancesOnTrial, Question } from './question.ts';
 
 /** An observation outlasts the election of another server. */
 const LAPSE_MS = 10_000;
@@ -83,7 +83,7 @@ export class Observations {
 
   #begin(question: Question): Observation {
     const { candidate } = question;
-    const past = 'instances' in candidate ? this.#findPast(question, candidate.isAlone) : undefined;
+    const past = 'instances' in candidate ? this.#findPast(question, candidate) : undefined;
     const observation = new Observation(question, this.#clock, past);
 
     const byId = this.#observed.get(toKey(question)) ?? new Map<string, Observation>();
@@ -91,7 +91,7 @@ export class Observations {
     return observation;
   }
 
-  #findPast(service: ServiceId, isAlone: boolean): TrialPast {
+  #findPast(service: ServiceId, { isAlone, isTaking }: InstancesOnTrial): TrialPast {
     const last = this.listTrials(service).at(-1);
     if (last) this.#noteEnd(last);
 
@@ -99,7 +99,13 @@ export class Observations {
     const aborted = noted && this.#clock.wallMs() - noted.endedMs < ABORTED.ms ? noted : undefined;
     const since = listSlots(this.#table, service, aborted ? aborted.endedMs + REPORTED_MS : 0);
     const slots = [...since, ...(aborted?.slots ?? [])].slice(0, SLOTS_MAX);
-    const start = { sinceMs: this.#nextSince(), slots, isAlone, followsTrialValue: Boolean(aborted) };
+    const start = {
+      sinceMs: this.#nextSince(),
+      slots,
+      isAlone,
+      followsTrialValue: Boolean(aborted),
+      isLate: !isTaking,
+    };
     return new TrialPast(start, this.#listLastRows(service));
   }
 

@@ -40,6 +40,8 @@ type Start = {
   readonly isAlone: boolean;
   /** Some instances had a value until just now which has not been promoted. */
   readonly followsTrialValue: boolean;
+  /** This server has heard of the trial only after its instances had changed, so it cannot tell their past from the trial's own calls. */
+  readonly isLate: boolean;
 };
 
 export class TrialPast {
@@ -80,6 +82,8 @@ export class TrialPast {
 
   /** The traffic figures lack the overlapping calls, so those have only the last moments for a past. */
   summarize(source: 'calls' | 'overlapping'): Sample[] {
+    if (this.#start.isLate) return [];
+
     const listAll = (): Slot[] =>
       source === 'calls' ? this.slots : [toSlot(this.#latest.filter(({ overlaps }) => overlaps))];
     this.#summaries[source] ??= summarizePast(listAll().map((slot) => this.#toPeriod(slot)));
