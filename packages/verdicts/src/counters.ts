@@ -85,16 +85,28 @@ export function addCounters(total: CallCounters, more: CallCounters): CallCounte
   if (more.calls === 0) return total;
 
   total.calls += more.calls;
-  addCounts(total.outcomes, more.outcomes);
-  addCounts(total.statuses, more.statuses);
-  addCounts(total.bodies, more.bodies);
-  for (let bin = 0; bin < more.latency.length; bin++)
-    total.latency[bin] = (total.latency[bin] ?? 0) + (more.latency[bin] as number);
+  addOutcomes(total.outcomes, more.outcomes);
+  for (const name in more.statuses)
+    total.statuses[name] = (total.statuses[name] ?? 0) + (more.statuses[name] as number);
+  total.bodies.seen += more.bodies.seen;
+  total.bodies.html += more.bodies.html;
+  total.bodies.empty += more.bodies.empty;
+  addLatencies(total.latency, more.latency);
   return total;
 }
 
-function addCounts(total: Record<string, number>, more: Record<string, number>): void {
-  for (const key in more) if (more[key]) total[key] = (total[key] ?? 0) + more[key];
+function addOutcomes(total: CallCounters['outcomes'], more: CallCounters['outcomes']): void {
+  total.success += more.success;
+  total.clientError += more.clientError;
+  total.serverError += more.serverError;
+  total.timeout += more.timeout;
+  total.connectionError += more.connectionError;
+  total.unfinished += more.unfinished;
+}
+
+function addLatencies(total: number[], more: readonly number[]): void {
+  while (total.length < more.length) total.push(0);
+  for (let bin = 0; bin < more.length; bin++) (total[bin] as number) += more[bin] as number;
 }
 
 /** Returns the sum of each side. */

@@ -43,6 +43,10 @@ export function discountOutages(
   symptom: Symptom,
   outageRate: number,
 ): number {
+  const isOutage = ({ control }: Interval): boolean =>
+    computeRate(symptom.count(control, 'control')) >= outageRate;
+  if (!intervals.some(isOutage)) return 1;
+
   const counts = intervals.map(({ control }) => symptom.count(control, 'control'));
   const rates = counts.map((count) => (count.all > 0 ? computeRate(count) : undefined));
   const fromBefore = fillGaps(rates);
