@@ -4,9 +4,9 @@
  */
 
 /** This many requests in a second are followed, which takes less than 1 % of that second. */
-const FOLLOWED_PER_SECOND = 1000;
+const FOLLOWED_PER_SECOND = 300;
 /** On average one in this many further requests is followed. The gaps vary, because a client may call several paths in turn. */
-const SAMPLE_GAP = 32;
+const SAMPLE_GAP = 64;
 
 export class Sampler {
   #secondBeganMs = 0;
