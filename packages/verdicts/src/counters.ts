@@ -119,6 +119,8 @@ export function addSides(parts: Iterable<Sides<CallCounters>>): Sides<CallCounte
   return total;
 }
 
+export const countFailures = ({ calls, outcomes }: CallCounters): number => calls - outcomes.success;
+
 /** Returns the part of the calls that did not succeed, or NaN if there are none. */
 export const computeFailureRate = (counters: CallCounters): number =>
-  1 - counters.outcomes.success / counters.calls;
+  countFailures(counters) / counters.calls;

@@ -13,5 +13,5 @@ export {
 } from './counters.ts';
 export { type Period, summarizePast } from './past.ts';
 export { isControlBroken } from './rules.ts';
-export { MOST, OVERLOAD, STANDARDS } from './thresholds.ts';
+export { MOST, MUCH, OVERLOAD, STANDARDS } from './thresholds.ts';
 export { evaluate, type Verdict } from './verdict.ts';

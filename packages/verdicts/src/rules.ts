@@ -1,8 +1,15 @@
 /** The rules by which a candidate's calls are evaluated. `npm run sim:verdicts -- --without NAME` shows what each buys. */
 import type { Evidence, Interval, Sample } from './collector.ts';
 import type { Comparison } from './comparison.ts';
-import { addSides, type CallCounters, computeFailureRate, type Side, sum } from './counters.ts';
-import { discountNews, discountOutages, isLasting, omitNews } from './seconds.ts';
+import {
+  addSides,
+  type CallCounters,
+  computeFailureRate,
+  countFailures,
+  type Side,
+  sum,
+} from './counters.ts';
+import { discountNews, discountOutages, isLasting, isOngoing, omitNews } from './seconds.ts';
 import { computeRate, weighEvidence } from './statistics.ts';
 import { findSlowness, type Symptom, TOLERANCE } from './symptoms.ts';
 import {
@@ -28,6 +35,10 @@ export type Context = {
   readonly history: Record<'before' | 'now' | 'peers', CallCounters> | undefined;
   /** The calls of one of its instances, as a multiple of those of a peer. */
   readonly load: number;
+  /** Whether its past or its peers fail much. Callers then crowd on some instances. */
+  readonly hasOutage: boolean;
+  /** Whether that is so, or was for a moment. The queues of a trial's few instances outlast it. */
+  readonly hadOutage: boolean;
 };
 
 export type Rule = {
@@ -49,7 +60,7 @@ export const RULES: readonly Rule[] = [
   { name: 'outage', discounts: forgiveOutages },
   { name: 'size', excuses: isSmall },
   { name: 'habit', excuses: isHabit },
-  { name: 'load', excuses: ({ symptom }, { load }) => symptom.delay !== undefined && load > OVERLOAD },
+  { name: 'load', excuses: isQueueing },
   { name: 'burst', proves: forgiveBursts },
 ];
 
@@ -64,8 +75,9 @@ function isOutOfOrder({ samples, symptom }: Comparison): boolean {
   if (symptom.aspect === 'answer') return false;
 
   const { candidate, control } = addSides(samples);
-  const rate = computeFailureRate(control);
-  return rate >= MUCH && computeFailureRate(candidate) < rate + MARGIN;
+  const isNoWorse =
+    countFailures(candidate) * control.calls < TOLERANCE * countFailures(control) * candidate.calls;
+  return isNoWorse && computeFailureRate(control) >= MUCH;
 }
 
 function forgiveOutages(comparison: Comparison, { intervals }: Context): Comparison {
@@ -104,8 +116,11 @@ function isHabit({ symptom, table }: Comparison, { history, standard }: Context)
 
   const candidate = symptom.count(now, 'candidate');
   const control = symptom.count(before, 'control');
-  const mayBeOld = control.bad > 0 || computeRate(table.candidate) < MUCH;
-  return mayBeOld && weighEvidence({ candidate, control }) < SUSPICIOUS;
+  const rate = computeRate(table.candidate);
+  const mayBeOld = control.bad > 0 || rate < MUCH;
+  // A short past may well lack a rare fault.
+  const needed = rate < MARGIN ? 1 / standard.alpha : SUSPICIOUS;
+  return mayBeOld && weighEvidence({ candidate, control }) < needed;
 }
 
 function wasSlower(before: CallCounters, peers: CallCounters, { slowExcess }: Standard): boolean {
@@ -113,10 +128,16 @@ function wasSlower(before: CallCounters, peers: CallCounters, { slowExcess }: St
   return computeRate(count(before, 'candidate')) > computeRate(count(peers, 'control')) + slowExcess;
 }
 
-/** A restart fails the calls of a moment, and one side may report a common outage a moment before the other. */
-function forgiveBursts({ symptom, counted }: Comparison, { intervals }: Context): number {
+function isQueueing({ symptom }: Comparison, { load, hasOutage }: Context): boolean {
+  return symptom.delay !== undefined && (load > OVERLOAD || hasOutage);
+}
+
+/** A restart fails the calls of a moment. One side may report a common outage a moment before the other, or with a backlog seconds after it. */
+function forgiveBursts({ symptom, counted }: Comparison, { intervals, hadOutage }: Context): number {
   if (counted.candidate.bad < FEW) return 0;
-  return symptom.delay ? Number(isLasting(intervals, symptom)) : discountNews(intervals, symptom);
+  if (hadOutage) return Number(isOngoing(intervals, symptom));
+  if (symptom.delay) return Number(isLasting(intervals, symptom));
+  return discountNews(intervals, symptom);
 }
 
 /** Says whether the control keeps failing far more of its calls than the candidate, so that a rollback would make things worse. */
@@ -132,7 +153,7 @@ export function isControlBroken({ intervals }: Evidence): boolean {
 /** Without a control, a candidate is presumed bad if most of its calls are errors. `before` has what little is known of its past. */
 export function failsOutright({ samples, intervals }: Evidence, before: CallCounters): boolean {
   const { candidate, control } = addSides(samples);
-  if (control.calls >= FEW || computeFailureRate(before) >= MUCH) return false;
+  if (Math.max(control.calls, before.calls) >= FEW || computeFailureRate(before) >= MUCH) return false;
 
   const errors = countErrors(addSides(omitNews(intervals)).candidate);
   return errors >= FEW && countErrors(candidate) > MOST * candidate.calls;

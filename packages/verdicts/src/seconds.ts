@@ -9,17 +9,31 @@ import { LASTING_INTERVALS } from './thresholds.ts';
 const countBad = (intervals: readonly Interval[], symptom: Symptom): number =>
   sum(intervals, ({ candidate }) => symptom.count(candidate, 'candidate').bad);
 
-/** Says whether each third of the latest intervals has had the symptom at least half as often as all of them. */
+/** Says whether a symptom has gone on for long: throughout the step, or lately. */
 export function isLasting(intervals: readonly Interval[], symptom: Symptom): boolean {
-  if (intervals.length < LASTING_INTERVALS) return false;
+  const counts = intervals.map(({ candidate }) => symptom.count(candidate, 'candidate'));
+  return (
+    counts.length >= LASTING_INTERVALS && (isSteady(counts) || isSteady(counts.slice(-2 * LASTING_INTERVALS)))
+  );
+}
 
-  const counts = intervals
-    .slice(-2 * LASTING_INTERVALS)
-    .map(({ candidate }) => symptom.count(candidate, 'candidate'));
+/** Says whether a symptom has gone on for twice as long, and has not ceased. */
+export function isOngoing(intervals: readonly Interval[], symptom: Symptom): boolean {
+  const counts = intervals.map(({ candidate }) => symptom.count(candidate, 'candidate'));
+  const latest = addUp(counts.slice(-LASTING_INTERVALS));
+  return (
+    counts.length >= 2 * LASTING_INTERVALS &&
+    latest.bad > 0 &&
+    2 * computeRate(latest) >= computeRate(addUp(counts))
+  );
+}
+
+/** Each third must have had the symptom at least half as often as the whole. */
+function isSteady(counts: readonly Count[]): boolean {
   const thirds = groupBy([...counts.entries()], ([at]) => Math.floor((3 * at) / counts.length));
   const whole = addUp(counts);
   const parts = [...thirds.values()].map((third) => addUp(third.map(([, count]) => count)));
-  return parts.every(({ bad, all }) => 2 * bad >= computeRate(whole) * all);
+  return whole.bad > 0 && parts.every(({ bad, all }) => 2 * bad >= computeRate(whole) * all);
 }
 
 const addUp = (counts: readonly Count[]): Count => ({

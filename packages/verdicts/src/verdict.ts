@@ -2,11 +2,11 @@
 import { groupBy } from '@muster/base';
 import type { Evidence, Sample } from './collector.ts';
 import { type Comparison, compareAll } from './comparison.ts';
-import { addSides } from './counters.ts';
+import { addSides, type CallCounters, computeFailureRate, countFailures } from './counters.ts';
 import { pairWithPast } from './past.ts';
 import { type Context, failsOutright, RULES, scaleBadCalls } from './rules.ts';
 import { boundExcess, weighEvidence } from './statistics.ts';
-import { FEW, FREQUENT, MARGIN, type Standard } from './thresholds.ts';
+import { FEW, FREQUENT, MARGIN, MUCH, type Standard } from './thresholds.ts';
 
 export type Case = {
   /** The calls to the candidate and to its peers. */
@@ -37,12 +37,15 @@ export function evaluate({ evidence, past = [], standard, load = 1, isLate }: Ca
   const { candidate: now, control: peers } = addSides(evidence.samples);
   const { control: before } = addSides(past);
   const hasPeers = before.calls === 0 || peers.calls >= FEW;
+  const hasOutage = before.calls > 0 && [before, peers].some(isOutage);
   const context: Context = {
     standard,
     intervals: evidence.intervals,
     control: hasPeers ? 'peers' : 'past',
     history: hasPeers && before.calls > 0 ? { before, now, peers } : undefined,
     load,
+    hasOutage,
+    hadOutage: hasOutage || (before.calls > 0 && evidence.intervals.some(({ control }) => isOutage(control))),
   };
 
   const operations = listOperations(hasPeers ? evidence.samples : pairWithPast(evidence.samples, past));
@@ -61,6 +64,9 @@ export function evaluate({ evidence, past = [], standard, load = 1, isLate }: Ca
     uncleared: [...suspicious, ...frequent].find(({ table }) => boundExcess(table) >= MARGIN),
   };
 }
+
+const isOutage = (calls: CallCounters): boolean =>
+  countFailures(calls) >= FEW && computeFailureRate(calls) >= MUCH;
 
 function listOperations(samples: readonly Sample[]): Sample[][] {
   const operations = [...groupBy(samples, ({ operation }) => operation).values()];

@@ -6,6 +6,7 @@ import {
   describeComparison,
   evaluate,
   MOST,
+  MUCH,
   STANDARDS,
   sum,
   type Verdict,
@@ -19,6 +20,8 @@ const PROLONGED_MS = 10_000;
 const CHECKS_MAX_MS = 60_000;
 /** The instances have tried a value once they have had one in `part` of the calls that were due to them, or else `enough` calls. */
 const TRIED = { part: 5, enough: 30 };
+/** A short outage is waited out, on another instance if need be. In one that lasts this long, successes come and go by chance, and are not asked for. */
+const OUTAGE_SECONDS = 30;
 
 const AILMENTS = {
   critical: 'has become critical',
@@ -87,7 +90,7 @@ function findVerdict(trial: ServiceTrial, facts: TrialFacts): [TrialVerdict['ver
     return ['wait', `comparing for longer, because ${describeComparison(suspicious)}`];
 
   const others = `the other instances had ${totals.control.calls}`;
-  const reach = measureReach(totals, trial.instances.length / Math.max(1, facts.peers));
+  const reach = measureReach(chooseFullest(findings), trial.instances.length / Math.max(1, facts.peers));
   // Callers that avoid an instance for the errors of a common outage soon return to it.
   const mayReturn = errors > 0 && !isLate;
   if (reach === 'kept away') return [mayReturn ? 'wait' : 'untried', `${figures}, while ${others}`];
@@ -121,10 +124,12 @@ function evaluateSources(findings: Findings, isLate: boolean): (readonly ['to' |
  * `odds` is their number, divided by that of the other instances. Chance explains `none yet`, and does not explain `kept away`.
  */
 function measureReach(
-  { candidate, control }: Source['totals'],
+  { evidence, totals: { candidate, control } }: Source,
   odds: number,
 ): 'tried' | 'none yet' | 'kept away' {
-  const counts = [countCalls, countSuccesses].map((count) => ({
+  const lastedSeconds = (evidence.intervals.at(-1)?.second ?? 0) - (evidence.intervals[0]?.second ?? 0);
+  const hasOutage = lastedSeconds >= OUTAGE_SECONDS && countSuccesses(control) <= (1 - MUCH) * control.calls;
+  const counts = (hasOutage ? [countCalls] : [countCalls, countSuccesses]).map((count) => ({
     own: count(candidate),
     due: odds * count(control),
   }));
