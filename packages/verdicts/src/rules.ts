@@ -1,5 +1,6 @@
 /** The rules by which a candidate's calls are evaluated. `npm run sim:verdicts -- --without NAME` shows what each buys. */
-import type { Evidence, Interval, Sample } from './collector.ts';
+import { groupBy } from '@muster/base';
+import { countCalls, type Evidence, type Interval, type Sample } from './collector.ts';
 import type { Comparison } from './comparison.ts';
 import {
   addSides,
@@ -39,6 +40,8 @@ export type Context = {
   readonly hasOutage: boolean;
   /** Whether that is so, or was for a moment. The queues of a trial's few instances outlast it. */
   readonly hadOutage: boolean;
+  /** Whether no further calls can be awaited. */
+  readonly isLate: boolean;
 };
 
 export type Rule = {
@@ -133,10 +136,11 @@ function isQueueing({ symptom }: Comparison, { load, hasOutage }: Context): bool
 }
 
 /** A restart fails the calls of a moment. One side may report a common outage a moment before the other, or with a backlog seconds after it. */
-function forgiveBursts({ symptom, counted }: Comparison, { intervals, hadOutage }: Context): number {
+function forgiveBursts({ symptom, counted }: Comparison, { intervals, hadOutage, isLate }: Context): number {
+  const hasWaited = (least: number): boolean => isLate || intervals.length >= least;
   if (counted.candidate.bad < FEW) return 0;
-  if (hadOutage) return Number(isOngoing(intervals, symptom));
-  if (symptom.delay) return Number(isLasting(intervals, symptom));
+  if (hadOutage) return Number(hasWaited(2 * LASTING_INTERVALS) && isOngoing(intervals, symptom));
+  if (symptom.delay) return Number(hasWaited(LASTING_INTERVALS) && isLasting(intervals, symptom));
   return discountNews(intervals, symptom);
 }
 
@@ -150,13 +154,18 @@ export function isControlBroken({ intervals }: Evidence): boolean {
   return measure('control') - measure('candidate') >= MOST;
 }
 
-/** Without a control, a candidate is presumed bad if most of its calls are errors. `before` has what little is known of its past. */
-export function failsOutright({ samples, intervals }: Evidence, before: CallCounters): boolean {
-  const { candidate, control } = addSides(samples);
-  if (Math.max(control.calls, before.calls) >= FEW || computeFailureRate(before) >= MUCH) return false;
+/** Without peers, an operation that has no past either is presumed broken if most of its calls are errors. */
+export function failsOutright({ samples, intervals }: Evidence, past: readonly Sample[]): boolean {
+  const settledErrors = countErrors(addSides(omitNews(intervals)).candidate);
+  if (countCalls(samples, 'control') >= FEW || settledErrors < FEW) return false;
 
-  const errors = countErrors(addSides(omitNews(intervals)).candidate);
-  return errors >= FEW && countErrors(candidate) > MOST * candidate.calls;
+  return [...groupBy(samples, ({ operation }) => operation)].some(([operation, own]) => {
+    const { candidate } = addSides(own);
+    // A past that does not tell its operations apart may have had this one.
+    const before = addSides(past.filter((old) => [operation, 'other'].includes(old.operation))).control;
+    const hasStandard = before.calls >= FEW || computeFailureRate(before) >= MUCH;
+    return !hasStandard && countErrors(candidate) >= FEW && countErrors(candidate) > MOST * candidate.calls;
+  });
 }
 
 const countErrors = ({ outcomes }: CallCounters): number =>

@@ -9,23 +9,17 @@ import { LASTING_INTERVALS } from './thresholds.ts';
 const countBad = (intervals: readonly Interval[], symptom: Symptom): number =>
   sum(intervals, ({ candidate }) => symptom.count(candidate, 'candidate').bad);
 
-/** Says whether a symptom has gone on for long: throughout the step, or lately. */
+/** Says whether a symptom has been steady, throughout the step or lately. */
 export function isLasting(intervals: readonly Interval[], symptom: Symptom): boolean {
   const counts = intervals.map(({ candidate }) => symptom.count(candidate, 'candidate'));
-  return (
-    counts.length >= LASTING_INTERVALS && (isSteady(counts) || isSteady(counts.slice(-2 * LASTING_INTERVALS)))
-  );
+  return isSteady(counts) || isSteady(counts.slice(-2 * LASTING_INTERVALS));
 }
 
-/** Says whether a symptom has gone on for twice as long, and has not ceased. */
+/** Says whether a symptom has lately been at least half as frequent as in the whole step. */
 export function isOngoing(intervals: readonly Interval[], symptom: Symptom): boolean {
   const counts = intervals.map(({ candidate }) => symptom.count(candidate, 'candidate'));
   const latest = addUp(counts.slice(-LASTING_INTERVALS));
-  return (
-    counts.length >= 2 * LASTING_INTERVALS &&
-    latest.bad > 0 &&
-    2 * computeRate(latest) >= computeRate(addUp(counts))
-  );
+  return latest.bad > 0 && 2 * computeRate(latest) >= computeRate(addUp(counts));
 }
 
 /** Each third must have had the symptom at least half as often as the whole. */

@@ -25,7 +25,7 @@ export type Verdict = {
   readonly control: Context['control'];
   /** The comparisons that prove the candidate worse. */
   readonly proven: readonly Comparison[];
-  /** Whether the candidate fails most calls, while hardly any are known to compare them with. */
+  /** Whether the candidate fails most calls of an operation, while hardly any are known to compare them with. */
   readonly failsOutright: boolean;
   /** A comparison that is suspicious at least. */
   readonly suspicious: Comparison | undefined;
@@ -44,6 +44,7 @@ export function evaluate({ evidence, past = [], standard, load = 1, isLate }: Ca
     control: hasPeers ? 'peers' : 'past',
     history: hasPeers && before.calls > 0 ? { before, now, peers } : undefined,
     load,
+    isLate,
     hasOutage,
     hadOutage: hasOutage || (before.calls > 0 && evidence.intervals.some(({ control }) => isOutage(control))),
   };
@@ -59,7 +60,7 @@ export function evaluate({ evidence, past = [], standard, load = 1, isLate }: Ca
   return {
     control: context.control,
     proven: suspicious.filter((found) => weighProof(found, context) >= needed),
-    failsOutright: failsOutright(evidence, before),
+    failsOutright: failsOutright(evidence, past),
     suspicious: suspicious[0],
     uncleared: [...suspicious, ...frequent].find(({ table }) => boundExcess(table) >= MARGIN),
   };

@@ -3,6 +3,7 @@ import { groupBy } from '@muster/base';
 import type { Instance, TrafficRow } from '@muster/contract';
 import type { Question } from '@muster/registry/evidence';
 import { computeSlowStart, isServing } from '@muster/services';
+import { sum } from '@muster/verdicts';
 import type { ServiceTrial } from './trial.ts';
 
 type InstanceTraffic = Pick<
@@ -30,6 +31,7 @@ export function rankInstances(
   const rows = new Map(traffic.map((row) => [row.instance, row]));
   const versions = groupBy(instances.filter(isServing), getVersion);
   const called = traffic.filter(({ instance, calls }) => instance && calls > 0);
+  const meanCalls = sum(called, ({ calls }) => calls) / (called.length || 1);
   const usualErrorRate = findMedian(called.map(({ errors, calls }) => errors / calls));
   const usualMs = findMedian(called.map(({ p50Ms }) => p50Ms ?? 0));
 
@@ -41,6 +43,8 @@ export function rankInstances(
     !row?.avoided,
     Boolean(row?.calls),
     !row?.failingShare,
+    // A standby has only the checks of its load balancer. A new instance has had little time for calls.
+    Boolean(isDeploying) || 2 * (row?.calls ?? 0) >= meanCalls,
     // A deployment would stop the older instances too, and the trial would have to begin yet again.
     isDeploying ? instance.createRevision : 0,
     versions.get(getVersion(instance))?.length ?? 0,

@@ -113,6 +113,20 @@ test('a trial prefers ordinary instances that get calls, and avoids a canary', (
   ]);
 });
 
+test('a trial prefers an instance that does the work to a quick standby', () => {
+  const traffic = [
+    { instance: 'standby', calls: 15, errors: 0, p50Ms: 1 },
+    { instance: 'active', calls: 135, errors: 0, p50Ms: 9 },
+  ];
+  const state = {
+    instances: toInstances({ standby: {}, active: {} }),
+    traffic,
+    canary: undefined,
+    wallMs: 0,
+  };
+  assert.deepEqual(rankInstances(['standby', 'active'], state), ['active', 'standby']);
+});
+
 test('a trial whose instances have stopped goes on with the newest, although their version is still rare', () => {
   const old = { version: '1', createRevision: 5 };
   const instances = toInstances({ a: old, b: old, fresh: { version: '2', createRevision: 9 } });

@@ -78,6 +78,17 @@ test('an outage that the instance on trial reports first is no harm', () => {
   assert.equal(verdict, 'fine');
 });
 
+test('rare calls prove harm by the end of the step, although the service refuses many anyway', () => {
+  const { answer, run } = createTrial(1);
+  answer('a', { 200: 10, 404: 10 });
+  const { verdict } = run((second) => {
+    if (second % 2 !== 0) return;
+    answer('a', { 200: 1, 404: 4, 500: 3 });
+    answer('b', { 200: 4, 404: 4 });
+  });
+  assert.equal(verdict, 'harm');
+});
+
 test('an instance has not tried a value if the calls are kept from it, also after a few', () => {
   for (const first of [0, 2]) {
     const { answer, run } = createTrial(7);
@@ -87,6 +98,34 @@ test('an instance has not tried a value if the calls are kept from it, also afte
     });
     assert.equal(verdict, 'untried');
   }
+});
+
+test("a standby has not tried a value with its load balancer's checks", () => {
+  const { answer, run } = createTrial(2);
+  const { verdict } = run(() => {
+    for (const id of ['a', 'b']) answer(id, { 200: 1 });
+    answer('b', { 200: 2 }, { operation: 'GET /items' });
+  });
+  assert.equal(verdict, 'untried');
+});
+
+test('an instance has tried a value if its load balancer returns to it after 10 s', () => {
+  const { answer, run } = createTrial(2);
+  const { verdict } = run((second) => {
+    answer('b', { 200: 5 });
+    if (second >= 10) answer('a', { 200: 3 });
+  });
+  assert.equal(verdict, 'fine');
+});
+
+test('an only instance is rolled back if one operation fails of which its short past knows nothing', () => {
+  const { answer, run } = createTrial(0);
+  answer('a', { 200: 6 });
+  const { verdict } = run(() => {
+    answer('a', { 200: 4 });
+    answer('a', { 500: 1 }, { operation: 'POST /pay' });
+  });
+  assert.equal(verdict, 'harm');
 });
 
 test('rare calls prolong a step until one reaches the trial, or until they end', () => {

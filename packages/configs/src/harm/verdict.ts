@@ -1,16 +1,14 @@
 /** Gives the verdict on one step of a trial in one service, and puts it into words. */
-import { classifyStatus } from '@muster/contract';
 import type { Findings, Source } from '@muster/registry/evidence';
 import {
   type Comparison,
   describeComparison,
   evaluate,
   MOST,
-  MUCH,
   STANDARDS,
-  sum,
   type Verdict,
 } from '@muster/verdicts';
+import { measureReach } from './reach.ts';
 import type { ServiceTrial, TrialVerdict } from './trial.ts';
 import type { Ailment } from './vitals.ts';
 
@@ -18,10 +16,6 @@ import type { Ailment } from './vitals.ts';
 const PROLONGED_MS = 10_000;
 /** Without calls, a step waits for the registry's health checks, but at most until it has lasted this long. */
 const CHECKS_MAX_MS = 60_000;
-/** The instances have tried a value once they have had one in `part` of the calls that were due to them, or else `enough` calls. */
-const TRIED = { part: 5, enough: 30 };
-/** A short outage is waited out, on another instance if need be. In one that lasts this long, successes come and go by chance, and are not asked for. */
-const OUTAGE_SECONDS = 30;
 
 const AILMENTS = {
   critical: 'has become critical',
@@ -76,7 +70,7 @@ function findVerdict(trial: ServiceTrial, facts: TrialFacts): [TrialVerdict['ver
     const calls = `calls ${direction} ${who}`;
     if (proven[0]) return ['harm', describeHarm(calls, proven[0], control)];
     if (failsOutright)
-      return ['harm', `${calls} fail: most were errors, and too few are known to compare them with`];
+      return ['harm', `${calls} fail: an operation had mostly errors, and nothing shows that it did before`];
   }
 
   const { totals } = chooseFullest(findings);
@@ -91,9 +85,8 @@ function findVerdict(trial: ServiceTrial, facts: TrialFacts): [TrialVerdict['ver
 
   const others = `the other instances had ${totals.control.calls}`;
   const reach = measureReach(chooseFullest(findings), trial.instances.length / Math.max(1, facts.peers));
-  // Callers that avoid an instance for the errors of a common outage soon return to it.
-  const mayReturn = errors > 0 && !isLate;
-  if (reach === 'kept away') return [mayReturn ? 'wait' : 'untried', `${figures}, while ${others}`];
+  // Callers and load balancers avoid an instance for some seconds after a common outage, or after its restart.
+  if (reach === 'kept away') return [isLate ? 'untried' : 'wait', `${figures}, while ${others}`];
   if (reach === 'none yet' && findings.quietMs < PROLONGED_MS)
     return ['wait', `waiting for a call to ${who}, because ${others}`];
   if (calls > 0) return ['fine', `${figures}, which is no worse`];
@@ -118,33 +111,6 @@ function evaluateSources(findings: Findings, isLate: boolean): (readonly ['to' |
   const standard = { ...STANDARDS.setting, excess: MOST };
   return [...incoming.map(evaluateIncoming), ['from', evaluate({ ...outgoing, standard, isLate })]];
 }
-
-/**
- * A trial has tried a value only if its instances got calls while the service did, and got some of them right while the service did.
- * `odds` is their number, divided by that of the other instances. Chance explains `none yet`, and does not explain `kept away`.
- */
-function measureReach(
-  { evidence, totals: { candidate, control } }: Source,
-  odds: number,
-): 'tried' | 'none yet' | 'kept away' {
-  const lastedSeconds = (evidence.intervals.at(-1)?.second ?? 0) - (evidence.intervals[0]?.second ?? 0);
-  const hasOutage = lastedSeconds >= OUTAGE_SECONDS && countSuccesses(control) <= (1 - MUCH) * control.calls;
-  const counts = (hasOutage ? [countCalls] : [countCalls, countSuccesses]).map((count) => ({
-    own: count(candidate),
-    due: odds * count(control),
-  }));
-  const isKeptAway = counts.some(
-    ({ own, due }) => own < Math.min(TRIED.enough, Math.floor(due / TRIED.part)),
-  );
-  if (isKeptAway) return 'kept away';
-  return counts.some(({ own, due }) => own === 0 && due > 0) ? 'none yet' : 'tried';
-}
-
-type Counts = Source['totals']['candidate'];
-
-const countCalls = ({ calls }: Counts): number => calls;
-const countSuccesses = ({ statuses = {} }: Counts): number =>
-  sum(Object.entries(statuses), ([status, count]) => (classifyStatus(status) === 'success' ? count : 0));
 
 function describeHarm(calls: string, comparison: Comparison, control: Verdict['control']): string {
   const { aspect } = comparison.symptom;

@@ -75,7 +75,7 @@ export function findBlindTrial(situation: Situation): Ending | undefined {
     verdicts.get(toGroupKey(group))?.isUncounted ??
     [...(cohorts.get(toGroupKey(group))?.instances.values() ?? [])].some(hasUncounted);
   const blind = addUpSteps(situation).filter((group) => group.calls === 0 && isBusy(group));
-  return blind.length > 0 ? hold(progress, reasons.describeBlindness(blind)) : undefined;
+  return blind.length > 0 ? hold(progress, reasons.describeBlindTrial(blind)) : undefined;
 }
 
 /** Ends an offer that demands calls, if no instance could get any. */

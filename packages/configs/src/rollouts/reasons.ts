@@ -72,6 +72,9 @@ export const describeBlindness = (groups: readonly GroupName[]): string =>
   'Give the program metrics (a Prometheus counter of requests by status), or let its health decide with `trial: health` in the service ' +
   '(--trial health for musterd run), or skip the trial with --now';
 
+export const describeBlindTrial = (groups: readonly GroupName[]): string =>
+  `${describeBlindness(groups)}. If it has metrics already, it has answered no call with the new value`;
+
 export const describeHopelessDemand = (minCalls: number): string =>
   `the change demands ${count(minCalls, 'call')}, but no instance of a service is there to try it`;
 
