@@ -18,6 +18,7 @@ const live = SDK && (await (await (await import(SDK)).connect()).config('shop'))
 const counts = {};
 const format = ([labels, count]) => 'http_requests_total{' + labels + '} ' + count + '\\n';
 createServer(({ url }, response) => {
+  if (mode === 'hangs' && url.startsWith('/items/')) return;
   const isBroken = (live ? live.value.shop.mode : mode) === 'broken';
   const status = url === METRICS || url === '/alive' ? 200 : !url.startsWith('/items/') ? 404 : isBroken ? 500 : 200;
   response.writeHead(status).end(url === METRICS ? Object.entries(counts).map(format).join('') : '{}');
@@ -136,6 +137,16 @@ stressTest('a lone program with a fixed port is compared with the past of its pr
   await shop.run({ command, hasFixedPorts: true });
   await shop.call({ callsPerSecond: 50, keepsAlive: false });
   await expectRollback(shop);
+});
+
+stressTest('a value with which every call hangs is rolled back, although no counter shows it', async (t) => {
+  const shop = await createShop(t, { METRICS: '/metrics' });
+  await shop.run({ command, flags: ['--config=shop', '--linger=0', '--grace=1s'], hasFixedPorts: true });
+  await shop.call({ callsPerSecond: 6, keepsAlive: false });
+
+  const { status, output } = await shop.set('{"shop":{"mode":"hangs"}}');
+  assert.equal(status, 6, output);
+  assert.match(output, /has answered no call with the new value/);
 });
 
 stressTest('a program that reads its configuration with the SDK is judged by its metrics', async (t) => {

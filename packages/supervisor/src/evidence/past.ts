@@ -19,6 +19,10 @@ export class Past {
   /** The `since` of the trial that has last got it. */
   #takenFor: number | undefined;
 
+  get isEmpty(): boolean {
+    return this.#windows.length === 0;
+  }
+
   /** Only a later window with calls ends an earlier one, so a program that is slow to start, or seldom called, still has a past. */
   add(window: Window): void {
     if (window.served.size === 0) return;

@@ -162,6 +162,23 @@ for (const [kind, origins] of Object.entries({ 'tell their start': [['a'], ['b']
     assert.deepEqual(scene.count(7, true), { 200: 7 });
   });
 
+test('a counter that stands still on trial while requests come counts nothing, until it grows again', async () => {
+  const worker = new Worker('a').answer(200, 40);
+  const scene = new Scene(() => worker.read());
+  scene.sampler.side = 'control';
+  scene.sampler.setTrial(TRIAL);
+  await scene.pass(1000);
+
+  scene.sampler.side = 'trial';
+  await scene.pass(5000);
+  assert.equal(scene.sampler.isUncounted, false);
+  await scene.pass(5000, () => scene.request(), 200);
+  assert.equal(scene.sampler.isUncounted, true);
+  worker.answer(200);
+  await scene.pass(1000);
+  assert.equal(scene.sampler.isUncounted, false);
+});
+
 test('counting goes on after a reset, and a series counts from its first request', async () => {
   let worker = new Worker().answer(200, 900);
   const scene = new Scene(() => worker.read());

@@ -64,6 +64,7 @@ export class Sampler implements AnswerSource {
   #values: { readonly list: ConfigValues; readonly texts: string; readonly settledAtMs: number } | undefined;
   /** The answers on trial, which wait for the registry to name the trial. */
   #unnamed: ServedCalls = NOTHING_SERVED;
+  #hasAnsweredOnTrial = false;
   #rows: readonly AnswerRow[] = [];
   /** The `since` of the last trial that was told that the answers are not counted. */
   #toldSince: number | undefined;
@@ -78,9 +79,9 @@ export class Sampler implements AnswerSource {
     this.#looks = new Poll(loop, () => this.#startLook());
   }
 
-  /** Whether the program is busy, and a scrape since then has found no counter of its answers. */
+  /** Whether the program is busy, and a scrape since then has found no counter that shows it. */
   get isUncounted(): boolean {
-    return this.#question?.business.busyAtMs !== undefined && !this.#isScrapeOwed && !this.#scrape?.counters;
+    return this.#question?.business.busyAtMs !== undefined && !this.#isScrapeOwed && !this.#isCounting;
   }
 
   /** Whether an offer should wait, because `isUncounted` may soon turn true, or because the past lacks its latest answers. */
@@ -143,6 +144,12 @@ export class Sampler implements AnswerSource {
     this.#send([{ trial, operation: 'other', overlaps: true, uncounted: true, calls: 0, errors: 0 }]);
   }
 
+  /** A counter shows no call that hangs. So one that has grown before the trial, and stands still on trial, may only seem idle. */
+  get #isCounting(): boolean {
+    const standsStill = this.side === 'trial' && !this.past.isEmpty && !this.#hasAnsweredOnTrial;
+    return this.#scrape?.counters !== undefined && !standsStill;
+  }
+
   get #isOfferFresh(): boolean {
     const question = this.#question;
     return question !== undefined && !this.#loop.hasReached(question.atMs + DEADLINES.evidence.offerMs);
@@ -179,7 +186,7 @@ export class Sampler implements AnswerSource {
 
   #followSockets(): void {
     const business = this.#question?.business;
-    if (!business || business.busyAtMs !== undefined || this.#scrape?.counters) return;
+    if (!business || business.busyAtMs !== undefined || this.#isCounting) return;
 
     const { offerLookMs, trialLookMs } = DEADLINES.evidence;
     const seen = this.#looks.takeNew(this.isInDoubt ? offerLookMs : trialLookMs);
@@ -221,6 +228,8 @@ export class Sampler implements AnswerSource {
     if (use === 'past') this.past.add({ ...moment, served: growth.served });
     if (use === 'trial') this.#unnamed = addServed(this.#unnamed, growth.served);
     if (moment.side !== 'trial') this.#unnamed = NOTHING_SERVED;
+    this.#hasAnsweredOnTrial =
+      moment.side === 'trial' && (this.#hasAnsweredOnTrial || this.#unnamed.size > 0);
     this.#report(use === 'control' ? growth.served : NOTHING_SERVED);
   }
 
