@@ -141,7 +141,11 @@ stressTest('a lone program with a fixed port is compared with the past of its pr
 
 stressTest('a value with which every call hangs is rolled back, although no counter shows it', async (t) => {
   const shop = await createShop(t, { METRICS: '/metrics' });
-  await shop.run({ command, flags: ['--config=shop', '--linger=0', '--grace=1s'], hasFixedPorts: true });
+  await shop.run({
+    command,
+    flags: ['--config=shop', '--linger=0', '--finish=1'],
+    hasFixedPorts: true,
+  });
   await shop.call({ callsPerSecond: 6, keepsAlive: false });
 
   const { status, output } = await shop.set('{"shop":{"mode":"hangs"}}');
