@@ -124,6 +124,7 @@ test('slowness counts unless it is one pause, a warm-up, or the load of too few 
   const reportSlow = () => report('shop', 'GET /a', { 200: 100 }, { 200: 100 }, [400, 600]);
   reportSlow();
   assert.match(judge(1), /^wait: comparing/);
+  assert.match(judge(1, { percent: 60 }), /^repeat/);
   keep(reportSlow);
   assert.match(judge(), /^roll back: 2 is slower: GET \/a from shop took over/);
   assert.match(judge(0, { warming: 1 }), /^wait: .*warming up/);

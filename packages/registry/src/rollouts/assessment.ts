@@ -48,6 +48,8 @@ export type Assessment = Required<Pick<Rollout, 'version' | 'share' | 'every' | 
   readonly failing: Comparison | undefined;
   /** A comparison that proves that the new version is slower. */
   readonly slow: Comparison | undefined;
+  /** Whether the new version is slower, or is suspected of that. */
+  readonly mayBeSlow: boolean;
   /** A comparison that proves that the new version answers an operation in another way. */
   readonly changed: Comparison | undefined;
   /** The value of `accept` with which the proven differences would pass. It is empty if there are none, or if errors are among them. */
@@ -103,6 +105,7 @@ export function assess(rollout: Rollout, findings: Findings, capacity: Capacity)
     baselineFault: findBaselineFault(rollout, findings, capacity),
     failing: findProven('errors', 'client errors'),
     slow: findProven('speed'),
+    mayBeSlow: [...proven, suspicious].some((found) => found?.symptom.aspect === 'speed'),
     changed: findProven('answer'),
     toAccept: listOperationsToAccept(rollout, proven),
     inconclusive,

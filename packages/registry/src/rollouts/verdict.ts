@@ -53,8 +53,8 @@ const RULES: readonly Rule[] = [
   {
     name: 'capacityHasGrown',
     action: 'repeat',
-    applies: ({ capacity, percentBefore, slow }) =>
-      capacity.percent > percentBefore && (Boolean(slow) || percentBefore === 0),
+    applies: ({ capacity, percentBefore, mayBeSlow }) =>
+      capacity.percent > percentBefore && (mayBeSlow || percentBefore === 0),
   },
   { name: 'overloaded', action: 'hold', applies: ({ slow, load }) => Boolean(slow) && load > OVERLOAD },
   { name: 'slower', action: 'roll back', applies: ({ slow }) => Boolean(slow) },
@@ -87,9 +87,9 @@ function isRepairDue({ baselineFault, isLate, overtimeSeconds, capacity, every }
  * After instances are added, callers still avoid those that were overloaded, and so overload the added ones. A step that began again
  * at once would count that against the version.
  */
-function isRebalancing({ slow, capacity, percentBefore, isLate }: Assessment): boolean {
+function isRebalancing({ mayBeSlow, capacity, percentBefore, isLate }: Assessment): boolean {
   const wereInstancesAdded = percentBefore > 0 && capacity.percent > percentBefore;
-  return Boolean(slow) && wereInstancesAdded && capacity.newestUptimeSeconds < REBALANCING_SECONDS && !isLate;
+  return mayBeSlow && wereInstancesAdded && capacity.newestUptimeSeconds < REBALANCING_SECONDS && !isLate;
 }
 
 export function decide(rollout: Rollout, findings: Findings, capacity: Capacity): Verdict {

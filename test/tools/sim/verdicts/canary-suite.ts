@@ -30,8 +30,21 @@ export function testRollouts(count: number): void {
     );
   });
 
-  test('a version is rolled back at the deadline if its defect has struck a little less than a tenth', () => {
-    assert.equal(simulateRollout(drawWorld(763, true), 763).state, 'rolled-back');
+  test('a version is rolled back if its defect strikes a little less than a tenth of an operation that fails anyway', () => {
+    const operation = {
+      method: 'GET',
+      name: 'a',
+      medianMs: 3,
+      background: { fault: 500, part: 0.05 },
+    } as const;
+    const callers = [{ perSecond: 20, operations: [operation], timeoutMs: 3000, hangsUp: false }];
+    const world = {
+      ...drawWorld(763, true),
+      callers,
+      outage: undefined,
+      defect: { fault: 500, part: 0.09 },
+    } as const;
+    for (const seed of [1, 2, 3]) assert.equal(simulateRollout(world, seed).state, 'rolled-back');
   });
 
   test('a version that has slow bodies or answers differently is rolled back', (t) => {
