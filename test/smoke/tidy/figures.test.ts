@@ -67,7 +67,7 @@ test('long sections run on request, and that of the checksums needs a checkout',
   const left = listSections().filter(({ name }) => !choose().includes(name));
   assert.deepEqual(
     left.map(({ name }) => name),
-    ['large-fleet', 'checksums', 'huge-store'],
+    ['large-fleet', 'checksums', 'verdicts', 'huge-store'],
   );
   assert.ok(choose(undefined, 'other').includes('checksums'));
   assert.deepEqual(choose(['huge-store']), ['huge-store']);

@@ -101,6 +101,7 @@ export function listSections(checkout?: string): Section[] {
         },
       ],
     },
+    { name: 'verdicts', heading: 'Verdicts', commands: [{ args: ['verdicts/main.ts'] }], isOnRequest: true },
     {
       name: 'huge-store',
       heading: 'Ten million keys',
