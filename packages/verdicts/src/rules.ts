@@ -106,6 +106,8 @@ function isSmall({ symptom, table }: Comparison, context: Context): boolean {
 function findExcess({ aspect, delay, answer = '' }: Symptom, { standard, control }: Context): number {
   const least = Math.max(standard.excess, control === 'past' ? MARGIN : 0);
   if (aspect === 'answer') return standard.answers.test(answer) ? MOST : 1;
+  // A busy host slows an instance too, and the past cannot show that.
+  if (delay && control === 'past') return MOST;
   if (delay) return Math.max(least, delay === 'slow' ? standard.slowExcess : standard.stallExcess);
   return Math.max(least, aspect === 'errors' ? 0 : NOISE);
 }

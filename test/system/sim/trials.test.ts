@@ -1,4 +1,8 @@
-import { testBadChanges, testHarmlessChanges, testSpecialCases } from '../../tools/sim/verdicts/trial-suite.ts';
+import {
+  testBadChanges,
+  testHarmlessChanges,
+  testSpecialCases,
+} from '../../tools/sim/verdicts/trial-suite.ts';
 
 testHarmlessChanges(40);
 testBadChanges(4);
