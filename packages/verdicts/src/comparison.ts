@@ -1,10 +1,10 @@
 /** Compares like with like: one symptom in one group of calls. */
 import { groupBy } from '@muster/base';
 import { countAllCalls, countCalls, type Sample } from './collector.ts';
-import { addSides, type CallCounters, type Side, type Sides, sum } from './counters.ts';
+import { addSides, type CallCounters, countFailures, type Side, type Sides, sum } from './counters.ts';
 import type { Table } from './statistics.ts';
 import { listAnswers, listFaults, type Symptom } from './symptoms.ts';
-import type { Cohorts } from './visitors.ts';
+import { type Cohorts, discountVisitors } from './visitors.ts';
 
 /** Calls that are compared together. */
 type Group = {
@@ -15,6 +15,9 @@ type Group = {
   readonly hasAllCallers: boolean;
 };
 
+/** The calls of some samples, and those of each cohort of visitors among them. */
+type Sums = { readonly total: Sides<CallCounters>; readonly cohorts: readonly Sides<CallCounters>[] };
+
 export type Comparison = Group & {
   readonly symptom: Symptom;
   /** The calls of both sides together, in all steps. */
@@ -23,6 +26,8 @@ export type Comparison = Group & {
   readonly table: Table;
   /** The counts as they were reported, and by cohort of visitors. */
   readonly counted: Sides<Cohorts>;
+  /** The failures of all kinds among the same calls. */
+  readonly failures: Table;
 };
 
 /** Compares the calls of each caller to each operation. To find what is spread thinly, it also compares each operation, and all calls. */
@@ -52,29 +57,36 @@ function compare(group: Group): Comparison[] {
   const { samples, operation } = group;
   if (countCalls(samples, 'candidate') === 0 || countCalls(samples, 'control') === 0) return [];
 
-  const total = addUp(samples);
-  const visits = samples.filter(({ cohort }) => cohort !== undefined);
-  const cohorts = [...groupBy(visits, ({ cohort }) => cohort).values()].map(addUp);
+  const sums = addUpCohorts(samples);
+  const { total } = sums;
   const isOneOperation = operation !== undefined && operation !== 'other';
   const symptoms = [...listFaults(total), ...(isOneOperation ? listAnswers(total.candidate) : [])];
   const calls = sum(samples, countAllCalls);
+  const failures = tabulateFailures(samples, sums);
 
   return symptoms.map((symptom) => {
-    const count = (side: Side): Cohorts => {
-      const { bad, all } = symptom.count(total[side], side);
-      return { bad, all, cohorts: cohorts.map((cohort) => symptom.count(cohort[side], side)) };
-    };
-    const counted = { candidate: count('candidate'), control: count('control') };
-    return {
-      samples,
-      operation,
-      hasAllCallers: group.hasAllCallers,
-      symptom,
-      calls,
-      table: counted,
-      counted,
-    };
+    const counted = countByCohort(sums, symptom.count);
+    const { hasAllCallers } = group;
+    return { samples, operation, hasAllCallers, symptom, calls, table: counted, counted, failures };
   });
+}
+
+/** Counts the failures of all kinds. A crawler that gets only errors does not make its side look out of order. */
+export function tabulateFailures(samples: readonly Sample[], sums: Sums = addUpCohorts(samples)): Table {
+  return discountVisitors(countByCohort(sums, (calls) => ({ bad: countFailures(calls), all: calls.calls })));
+}
+
+function addUpCohorts(samples: readonly Sample[]): Sums {
+  const visits = samples.filter(({ cohort }) => cohort !== undefined);
+  return { total: addUp(samples), cohorts: [...groupBy(visits, ({ cohort }) => cohort).values()].map(addUp) };
+}
+
+function countByCohort({ total, cohorts }: Sums, count: Symptom['count']): Sides<Cohorts> {
+  const countSide = (side: Side): Cohorts => {
+    const { bad, all } = count(total[side], side);
+    return { bad, all, cohorts: cohorts.map((cohort) => count(cohort[side], side)) };
+  };
+  return { candidate: countSide('candidate'), control: countSide('control') };
 }
 
 const addUp = (samples: readonly Sample[]): Sides<CallCounters> =>

@@ -5,6 +5,7 @@ export {
   addSides,
   type CallCounters,
   computeFailureRate,
+  countFailures,
   createCounters,
   type Side,
   type Sides,

@@ -1,15 +1,8 @@
 /** The rules by which a candidate's calls are evaluated. `npm run sim:verdicts -- --without NAME` shows what each buys. */
 import { groupBy } from '@muster/base';
 import { countCalls, type Evidence, type Interval, type Sample } from './collector.ts';
-import type { Comparison } from './comparison.ts';
-import {
-  addSides,
-  type CallCounters,
-  computeFailureRate,
-  countFailures,
-  type Side,
-  sum,
-} from './counters.ts';
+import { type Comparison, tabulateFailures } from './comparison.ts';
+import { addSides, type CallCounters, computeFailureRate, type Side, sum } from './counters.ts';
 import { discountNews, discountOutages, isLasting, isOngoing, omitNews } from './seconds.ts';
 import { computeRate, weighEvidence } from './statistics.ts';
 import { findSlowness, type Symptom, TOLERANCE } from './symptoms.ts';
@@ -69,18 +62,16 @@ export const RULES: readonly Rule[] = [
 
 /** The control's failures are no standard for an operation that the candidate adds or repairs. */
 function isRepaired(operation: readonly Sample[]): boolean {
-  const { candidate, control } = addSides(operation);
-  return computeFailureRate(control) - computeFailureRate(candidate) >= MUCH;
+  const { candidate, control } = tabulateFailures(operation);
+  return candidate.all > 0 && computeRate(control) - computeRate(candidate) >= MUCH;
 }
 
 /** Nor does it matter in which way calls fail that are out of order on both sides. */
-function isOutOfOrder({ samples, symptom }: Comparison): boolean {
+function isOutOfOrder({ failures: { candidate, control }, symptom }: Comparison): boolean {
   if (symptom.aspect === 'answer') return false;
 
-  const { candidate, control } = addSides(samples);
-  const isNoWorse =
-    countFailures(candidate) * control.calls < TOLERANCE * countFailures(control) * candidate.calls;
-  return isNoWorse && computeFailureRate(control) >= MUCH;
+  const isNoWorse = candidate.bad * control.all < TOLERANCE * control.bad * candidate.all;
+  return isNoWorse && computeRate(control) >= MUCH;
 }
 
 function forgiveOutages(comparison: Comparison, { intervals }: Context): Comparison {

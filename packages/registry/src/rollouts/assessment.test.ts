@@ -255,8 +255,8 @@ test('cold caches, another mix of answers and a new operation are no change', ()
   assert.match(judge(), /^advance/);
 });
 
-/** Each cohort makes 50 good calls on each side. The listed cohorts of the new version also get this many errors. */
-function judgeVisitors(errorsByCohort: readonly number[]): string {
+/** Each cohort makes 50 good calls on each side. The listed cohorts of the new version also get this many errors, and a crawler at the old one gets `oldErrors`. */
+function judgeVisitors(errorsByCohort: readonly number[], oldErrors = 0): string {
   const { add, judge } = createRig();
   const toRow = (version: string, cohort: number, status: number, calls: number) => ({
     service: 'orders',
@@ -270,7 +270,7 @@ function judgeVisitors(errorsByCohort: readonly number[]): string {
   });
   const good = Array.from({ length: 32 }, (_, i) => toRow(i < 16 ? '1' : '2', i % 16, 200, 50));
   const bad = errorsByCohort.map((calls, cohort) => toRow('2', cohort, 500, calls));
-  for (const proxy of ['a', 'b']) add(proxy, [...good, ...bad]);
+  for (const proxy of ['a', 'b']) add(proxy, [...good, ...bad, toRow('1', 0, 500, oldErrors)]);
   return judge();
 }
 
@@ -283,6 +283,10 @@ test('the failures of many visitors roll a version back, but not those of a few'
 test('a very busy visitor does not use up the allowance for an unlucky one', () => {
   assert.match(judgeVisitors([10_000, 40]), /^advance: 2 is no worse/);
   assert.match(judgeVisitors([10_000, ...Array(12).fill(2)]), /^roll back: 2 fails more often/);
+});
+
+test('a crawler that gets only errors from the old version hides no defect of the new one', () => {
+  assert.match(judgeVisitors(Array(12).fill(2), 10_000), /^roll back: 2 fails more often/);
 });
 
 test('a common outage does not hide another answer', () => {
