@@ -77,7 +77,7 @@ export async function listSocketUses(port: number): Promise<SocketUse[]> {
   for (const [, client = '', state, ticks = ''] of [...opened, ...accepted]) {
     const clientPort = Number.parseInt(client, 16);
     const quietMs = TIME_WAIT_MS - TICK_MS * Number.parseInt(ticks, 16);
-    if (state === TIME_WAIT) uses.set(clientPort, { clientPort, requests: 1, quietMs });
+    if (state === TIME_WAIT) uses.set(clientPort, { clientPort, requests: 1, quietMs, isAnswered: true });
   }
 
   const open = accepted.filter(([, , state]) => state === ESTABLISHED);
@@ -91,7 +91,9 @@ export async function listSocketUses(port: number): Promise<SocketUse[]> {
 function parseUse(row: string): SocketUse {
   const [, , , , peer = ''] = row.split(/\s+/);
   const requests = Math.min(readField(row, 'data_segs_in'), Math.max(1, readField(row, 'data_segs_out')));
-  return { clientPort: Number(peer.split(':').at(-1)), requests, quietMs: readField(row, 'lastrcv') };
+  const clientPort = Number(peer.split(':').at(-1));
+  const { isAnswered } = parseConnection(row);
+  return { clientPort, requests, quietMs: readField(row, 'lastrcv'), isAnswered };
 }
 
 /** `ss` leaves out what is 0. */

@@ -143,6 +143,8 @@ export type SocketUse = {
   readonly requests: number;
   /** The time since its last request, or since its end. It is absent if the system does not tell. */
   readonly quietMs?: number;
+  /** Whether it has ended, or the program has answered its last request. It is absent if the system does not tell. */
+  readonly isAnswered?: boolean;
 };
 
 export type PortUsage = {

@@ -13,12 +13,14 @@ export class Business {
   busyAtMs: number | undefined;
   /** When the sockets were last looked at. */
   lookedAtMs: number | undefined;
+  /** Whether a request has waited for its answer from one look to the next. */
+  hasHang = false;
 
   readonly #own: OwnRequests;
   readonly #startedAtMs: number;
   readonly #askedAtMs: number;
-  /** The `requests` of each socket at the last look. */
-  #known = new Map<number, number>();
+  /** The sockets at the last look, by their clients' ports. */
+  #known = new Map<number, SocketUse>();
   /** The times of the latest requests, the newest first. */
   #requestsAtMs: readonly number[] = [];
 
@@ -41,11 +43,17 @@ export class Business {
     const timesMs = sockets.flatMap((socket) => this.#listNewRequests(socket, look));
     const recentMs = [...this.#requestsAtMs, ...timesMs].filter((atMs) => this.#isRecent(atMs, look));
     this.#requestsAtMs = recentMs.sort((a, b) => b - a).slice(0, BUSY_REQUESTS);
-    this.#known = new Map(sockets.map(({ clientPort, requests }) => [clientPort, requests]));
+    this.hasHang ||= sockets.some((socket) => this.#hasWaited(socket));
+    this.#known = new Map(sockets.map((socket) => [socket.clientPort, socket]));
     this.lookedAtMs = look.fromMs;
 
     const goesOn = this.#requestsAtMs.some((atMs) => atMs >= this.#askedAtMs);
     if (goesOn && this.#requestsAtMs.length === BUSY_REQUESTS) this.busyAtMs ??= look.toMs;
+  }
+
+  #hasWaited({ clientPort, requests, isAnswered }: SocketUse): boolean {
+    const known = this.#known.get(clientPort);
+    return known?.requests === requests && requests > 0 && !known.isAnswered && !isAnswered;
   }
 
   #isRecent(atMs: number, look: Span): boolean {
@@ -54,7 +62,7 @@ export class Business {
 
   /** Only the last use of a socket has a time. So one that is new counts once, and a known one for what it has got since the last look. */
   #listNewRequests({ clientPort, requests, quietMs }: SocketUse, look: Span): number[] {
-    const known = this.#known.get(clientPort);
+    const known = this.#known.get(clientPort)?.requests;
     const count = known === undefined ? Math.min(1, requests) : Math.min(BUSY_REQUESTS, requests - known);
     const fromMs = quietMs === undefined ? this.lookedAtMs : look.fromMs - quietMs - TICK_MS;
     if (count <= 0 || fromMs === undefined || !this.#isRecent(fromMs, look)) return [];

@@ -47,7 +47,7 @@ class Scene {
   values = toValues('old');
   scrapes = 0;
   /** The time of the last use of each connection, and its requests. */
-  readonly #sockets = new Map<number, { atMs: number; requests: number }>();
+  readonly #sockets = new Map<number, { atMs: number; requests: number; isAnswered: boolean }>();
 
   /** Without `read`, the program has no page of metrics. */
   constructor(read?: (scrapes: number) => Counters | undefined) {
@@ -56,9 +56,9 @@ class Scene {
       return { counters: read?.(this.scrapes++), lacksMetrics: !read };
     };
     const listSockets = async (): Promise<SocketUse[]> =>
-      [...this.#sockets].map(([clientPort, { atMs, requests }]) => ({
+      [...this.#sockets].map(([clientPort, { atMs, ...use }]) => ({
         clientPort,
-        requests,
+        ...use,
         quietMs: this.loop.nowMs - atMs,
       }));
     this.sampler = new Sampler(this.loop, SPEC, { scrape, listSockets }, this.own);
@@ -67,9 +67,9 @@ class Scene {
   }
 
   /** By default the request has a connection of its own. */
-  request(clientPort = 1000 + this.#sockets.size): void {
+  request(clientPort = 1000 + this.#sockets.size, isAnswered = true): void {
     const requests = (this.#sockets.get(clientPort)?.requests ?? 0) + 1;
-    this.#sockets.set(clientPort, { atMs: this.loop.nowMs, requests });
+    this.#sockets.set(clientPort, { atMs: this.loop.nowMs, requests, isAnswered });
   }
 
   async pass(ms: number, act?: () => void, everyMs = STEP_MS): Promise<void> {
@@ -162,7 +162,7 @@ for (const [kind, origins] of Object.entries({ 'tell their start': [['a'], ['b']
     assert.deepEqual(scene.count(7, true), { 200: 7 });
   });
 
-test('a counter that stands still on trial while requests come counts nothing, until it grows again', async () => {
+test('a counter that stands still on trial while requests hang counts nothing, until it grows again', async () => {
   const worker = new Worker('a').answer(200, 40);
   const scene = new Scene(() => worker.read());
   scene.sampler.side = 'control';
@@ -173,6 +173,8 @@ test('a counter that stands still on trial while requests come counts nothing, u
   await scene.pass(5000);
   assert.equal(scene.sampler.isUncounted, false);
   await scene.pass(5000, () => scene.request(), 200);
+  assert.equal(scene.sampler.isUncounted, false, 'health checks are answered');
+  await scene.pass(5000, () => scene.request(undefined, false), 200);
   assert.equal(scene.sampler.isUncounted, true);
   worker.answer(200);
   await scene.pass(1000);

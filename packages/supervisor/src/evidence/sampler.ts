@@ -81,7 +81,10 @@ export class Sampler implements AnswerSource {
 
   /** Whether the program is busy, and a scrape since then has found no counter that shows it. */
   get isUncounted(): boolean {
-    return this.#question?.business.busyAtMs !== undefined && !this.#isScrapeOwed && !this.#isCounting;
+    const business = this.#question?.business;
+    if (business?.busyAtMs === undefined || this.#isScrapeOwed || this.#isCounting) return false;
+    // Health checks make no counter grow either, but they are answered.
+    return this.#scrape?.counters === undefined || business.hasHang;
   }
 
   /** Whether an offer should wait, because `isUncounted` may soon turn true, or because the past lacks its latest answers. */
@@ -186,7 +189,7 @@ export class Sampler implements AnswerSource {
 
   #followSockets(): void {
     const business = this.#question?.business;
-    if (!business || business.busyAtMs !== undefined || this.#isCounting) return;
+    if (!business || this.isUncounted || this.#isCounting) return;
 
     const { offerLookMs, trialLookMs } = DEADLINES.evidence;
     const seen = this.#looks.takeNew(this.isInDoubt ? offerLookMs : trialLookMs);
