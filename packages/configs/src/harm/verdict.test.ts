@@ -49,8 +49,8 @@ function createTrial(peers: number) {
         taking: [],
         overtimeMs: (second - 9.5) * 1000,
       };
-      const { verdict, calls, reason } = decide(trial, { findings: observe().report(), peers });
-      if (verdict !== 'wait') return { verdict, calls, reason, seconds: second + 0.5 };
+      const { verdict, calls, errors, reason } = decide(trial, { findings: observe().report(), peers });
+      if (verdict !== 'wait') return { verdict, calls, errors, reason, seconds: second + 0.5 };
     }
     assert.fail('no verdict');
   };
@@ -67,6 +67,15 @@ test('a value that fails the calls of outsiders is harm, whether a server or met
     assert.deepEqual([verdict, seconds], ['harm', 1.5]);
     assert.match(reason, /^calls to a fail more often: GET \/ got 500 in 36 of 36 calls/);
   }
+});
+
+test('the figures of a rollback count the refusals on which it rests', () => {
+  const { answer, run } = createTrial(7);
+  const { verdict, calls, errors } = run(() => {
+    answer('a', { 403: 12 });
+    answer('b', { 200: 88 });
+  });
+  assert.deepEqual([verdict, calls, errors], ['harm', 36, 36]);
 });
 
 test('an outage that the instance on trial reports first is no harm', () => {

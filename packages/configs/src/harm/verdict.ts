@@ -1,7 +1,9 @@
 /** Gives the verdict on one step of a trial in one service, and puts it into words. */
 import type { Findings, Source } from '@muster/registry/evidence';
 import {
+  addSides,
   type Comparison,
+  countFailures,
   describeComparison,
   evaluate,
   MOST,
@@ -30,6 +32,7 @@ const ASPECTS = {
   speed: 'are slower',
 };
 const CONTROLS = { peers: 'to the other instances', past: 'before the change' };
+const FAILS_OUTRIGHT = 'fail: an operation had mostly errors, and nothing shows that it did before';
 const IF_MEANT = '. If that is meant, make the change again with --now';
 
 type TrialFacts = {
@@ -45,12 +48,20 @@ type TrialFacts = {
   readonly checkMs?: number;
 };
 
+/** `proof` is the source in whose calls to the instances the harm was found. */
+type Finding = [verdict: TrialVerdict['verdict'], reason: string, proof?: Source | undefined];
+
 export function decide(trial: ServiceTrial, facts: TrialFacts): TrialVerdict {
-  const { totals } = chooseFullest(facts.findings);
-  const { calls, errors } = totals.candidate;
-  const [verdict, reason] = findVerdict(trial, facts);
+  const [verdict, reason, proof] = findVerdict(trial, facts);
+  const { calls, errors } = proof ? countProof(proof) : chooseFullest(facts.findings).totals.candidate;
   const { isUncounted } = facts.findings;
   return { verdict, reason, calls, errors: Math.min(errors, calls), ...(isUncounted && { isUncounted }) };
+}
+
+/** Refusals and calls that hang are no errors in the traffic figures, but a rollback may rest on them. */
+function countProof({ evidence }: Source): Pick<TrialVerdict, 'calls' | 'errors'> {
+  const { candidate } = addSides(evidence.samples);
+  return { calls: candidate.calls, errors: countFailures(candidate) };
 }
 
 /** Callers and instances may see the same calls, so the source that has seen more stands for both. */
@@ -59,18 +70,19 @@ function chooseFullest({ calls, overlapping }: Findings): Source {
   return count(overlapping) > count(calls) ? overlapping : calls;
 }
 
-function findVerdict(trial: ServiceTrial, facts: TrialFacts): [TrialVerdict['verdict'], string] {
+function findVerdict(trial: ServiceTrial, facts: TrialFacts): Finding {
   const { findings, ailment, checkMs = 0 } = facts;
   if (ailment) return ['harm', `${ailment.id} ${AILMENTS[ailment.kind]}`];
 
   const who = nameInstances(trial.instances);
   const isLate = trial.overtimeMs >= PROLONGED_MS;
   const verdicts = evaluateSources(findings, isLate);
-  for (const [direction, { proven, control, failsOutright }] of verdicts) {
-    const calls = `calls ${direction} ${who}`;
-    if (proven[0]) return ['harm', describeHarm(calls, proven[0], control)];
-    if (failsOutright)
-      return ['harm', `${calls} fail: an operation had mostly errors, and nothing shows that it did before`];
+  for (const [source, { proven, control, failsOutright }] of verdicts) {
+    const isOutgoing = source === findings.outgoing;
+    const calls = `calls ${isOutgoing ? 'from' : 'to'} ${who}`;
+    const proof = isOutgoing ? undefined : source;
+    if (proven[0]) return ['harm', describeHarm(calls, proven[0], control), proof];
+    if (failsOutright) return ['harm', `${calls} ${FAILS_OUTRIGHT}`, proof];
   }
 
   const { totals } = chooseFullest(findings);
@@ -97,19 +109,20 @@ function findVerdict(trial: ServiceTrial, facts: TrialFacts): [TrialVerdict['ver
 }
 
 /** Evaluates the calls to the trial's instances, and the calls from them. */
-function evaluateSources(findings: Findings, isLate: boolean): (readonly ['to' | 'from', Verdict])[] {
+function evaluateSources(findings: Findings, isLate: boolean): (readonly [Source, Verdict])[] {
   const { calls, overlapping, outgoing, called } = findings;
-  const evaluateIncoming = ({ evidence, past, totals }: Source) => {
+  const evaluateIncoming = (source: Source) => {
+    const { evidence, past, totals } = source;
     const load =
       totals.candidate.calls / called.candidate.length / (totals.control.calls / called.control.length);
-    return ['to', evaluate({ evidence, past, standard: STANDARDS.setting, load, isLate })] as const;
+    return [source, evaluate({ evidence, past, standard: STANDARDS.setting, load, isLate })] as const;
   };
 
   // Only callers see refused connections and timeouts, so their reports count even if the instances have seen more.
   const incoming = chooseFullest(findings) === overlapping ? [calls, overlapping] : [calls];
   // Each instance picks and avoids its own targets, so small differences in its own calls mean nothing.
   const standard = { ...STANDARDS.setting, excess: MOST };
-  return [...incoming.map(evaluateIncoming), ['from', evaluate({ ...outgoing, standard, isLate })]];
+  return [...incoming.map(evaluateIncoming), [outgoing, evaluate({ ...outgoing, standard, isLate })]];
 }
 
 function describeHarm(calls: string, comparison: Comparison, control: Verdict['control']): string {
