@@ -219,7 +219,7 @@ test('a very busy server samples its successes, but counts its calls and failure
       });
       const response = new http.ServerResponse(request);
       server.emit('request', request, response);
-      response.emit('close');
+      Object.defineProperty(response, 'closed', { value: true }).emit('close');
     }
     return Object.fromEntries(counter.take().map(({ operation = '', calls }) => [operation.slice(5), calls]));
   };

@@ -20,10 +20,12 @@ export class CountedServer {
   /** The next batch is counted when there are this many exchanges, or when a report is due. */
   #batchAt = BATCH;
   readonly #sampler = new Sampler();
+  /** The latest responses that are only skimmed. Most have ended by their batch, and so need no listener. */
+  #unread: ServerResponse[] = [];
   /** The successes that were skimmed since the last exchange began. */
   #skimmed = 0;
   #lastSuccess: { readonly request: RequestHead; readonly result: Result } | undefined;
-  /** All skimmed responses share this listener. */
+  /** The skimmed responses that outlast their batch share this listener. */
   readonly #skimResponse: (this: ServerResponse) => void;
 
   /** A listener for `upgrade` or `stream` would change what the server does, so this replaces its `emit`. */
@@ -64,7 +66,7 @@ export class CountedServer {
     const request = first as IncomingMessage;
     const response = second as ServerResponse;
     if (request.httpVersionMajor !== 1) return undefined;
-    if (event === 'request' && !this.#sampler.follows()) return void response.on('close', this.#skimResponse);
+    if (event === 'request' && !this.#sampler.follows()) return void this.#skim(response);
 
     const answer =
       event === 'request' ? new Http1Answer(request, response) : new UpgradeAnswer(second as Socket);
@@ -83,6 +85,20 @@ export class CountedServer {
       else this.#instances.count({ method, path, headers }, toResult(progress), 1);
     });
     return undefined;
+  }
+
+  #skim(response: ServerResponse): void {
+    if (this.#unread.length === BATCH) this.#readSkimmed();
+    if (this.#unread.push(response) === 1) this.#instances.markDue();
+  }
+
+  #readSkimmed(): void {
+    const responses = this.#unread;
+    this.#unread = [];
+    for (const response of responses) {
+      if (response.closed) this.#endSkimmed(response);
+      else response.on('close', this.#skimResponse);
+    }
   }
 
   #endSkimmed(response: ServerResponse): void {
@@ -110,6 +126,7 @@ export class CountedServer {
 
   /** Skimmed successes count as copies of the next success that was followed, or else of the last. */
   #countBatch(): void {
+    this.#readSkimmed();
     const nowMs = performance.now();
     const open: Exchange[] = [];
     let copies = 0;
