@@ -108,7 +108,8 @@ function isHabit({ symptom, table }: Comparison, { history, standard }: Context)
   if (!history || symptom.aspect === 'answer') return false;
 
   const { before, now, peers } = history;
-  if (symptom.aspect === 'speed' && wasSlower(before, peers, standard)) return true;
+  const wasSlow = symptom.aspect === 'speed' && isSlower(before, peers, standard.slowExcess);
+  if (wasSlow) return !isSlower(now, before, MOST);
 
   const candidate = symptom.count(now, 'candidate');
   const control = symptom.count(before, 'control');
@@ -119,9 +120,9 @@ function isHabit({ symptom, table }: Comparison, { history, standard }: Context)
   return mayBeOld && weighEvidence({ candidate, control }) < needed;
 }
 
-function wasSlower(before: CallCounters, peers: CallCounters, { slowExcess }: Standard): boolean {
-  const { count } = findSlowness({ candidate: before, control: peers });
-  return computeRate(count(before, 'candidate')) > computeRate(count(peers, 'control')) + slowExcess;
+function isSlower(candidate: CallCounters, control: CallCounters, excess: number): boolean {
+  const { count } = findSlowness({ candidate, control });
+  return computeRate(count(candidate, 'candidate')) > computeRate(count(control, 'control')) + excess;
 }
 
 function isQueueing({ symptom }: Comparison, { load, hasOutage }: Context): boolean {

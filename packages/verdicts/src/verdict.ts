@@ -42,7 +42,7 @@ export function evaluate({ evidence, past = [], standard, load = 1, isLate }: Ca
     standard,
     intervals: evidence.intervals,
     control: hasPeers ? 'peers' : 'past',
-    history: hasPeers && before.calls > 0 ? { before, now, peers } : undefined,
+    history: hasPeers && before.calls >= FEW ? { before, now, peers } : undefined,
     load,
     isLate,
     hasOutage,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@muster/base/testing';
-import type { ReportRow } from '@muster/contract';
+import { findLatencyBin, type ReportRow } from '@muster/contract';
 import { Observations } from '../../../registry/src/evidence/observations.ts';
 import { TrafficTable } from '../../../registry/src/traffic/traffic-table.ts';
 import { decide } from './verdict.ts';
@@ -15,11 +15,20 @@ function createTrial(peers: number) {
   const table = new TrafficTable(clock, 1000);
   const observations = new Observations(clock, table, () => {});
   const reporters = new Map(
-    ['a', 'b'].map((id) => [id, { listInstances: () => [{ ...ORDERS, namespace: 'default', id }] }]),
+    ['a', 'b'].map((id) => [
+      id,
+      { connectedAtMs: 0, listInstances: () => [{ ...ORDERS, namespace: 'default', id }] },
+    ]),
   );
   const candidate = { instances: ['a'], versions: [''], isAlone: peers === 0 };
   const observe = (isTaking = false) =>
-    observations.observe({ ...ORDERS, id: 'r', step: '0', candidate: { ...candidate, isTaking } });
+    observations.observe({
+      ...ORDERS,
+      id: 'r',
+      step: '0',
+      candidate: { ...candidate, isTaking },
+      isAnnouncement: isTaking,
+    });
 
   const report = (id: string, statuses: Statuses, fields: Partial<ReportRow>) => {
     const calls = Object.values(statuses).reduce((a, b) => a + b, 0);
@@ -85,6 +94,24 @@ test('an outage that the instance on trial reports first is no harm', () => {
     answer('b', { [second < 2.5 ? 200 : 500]: 50 });
   });
   assert.equal(verdict, 'fine');
+});
+
+test('neither one error nor a cold start in its past excuses an instance that has become far worse', () => {
+  const lasting = (ms: number, calls: number) => ({ latency: [findLatencyBin(ms), calls] });
+  const failing = createTrial(7);
+  failing.answer('a', { 500: 1 });
+  const failed = failing.run(() => {
+    failing.answer('a', { 500: 2 });
+    failing.answer('b', { 200: 14 });
+  });
+
+  const slow = createTrial(7);
+  slow.answer('a', { 200: 10 }, lasting(60, 10));
+  const slowed = slow.run(() => {
+    slow.answer('a', { 200: 2 }, lasting(1500, 2));
+    slow.answer('b', { 200: 14 }, lasting(10, 14));
+  });
+  assert.deepEqual([failed.verdict, slowed.verdict], ['harm', 'harm']);
 });
 
 test('rare calls prove harm by the end of the step, although the service refuses many anyway', () => {
