@@ -75,7 +75,7 @@ export function countPeers({ instances }: ServiceTrial, all: readonly Instance[]
 
 /** Like is compared with like: an instance on trial with the others that run its version of the code. */
 export function toQuestion(trial: ServiceTrial, all: readonly Instance[]): Question {
-  const { ns, service, rollout, step, instances, taking } = trial;
+  const { ns, service, rollout, step, instances, taking, isAnnouncement = false } = trial;
   const onTrial = new Set(instances);
   const versions = new Set(all.filter(({ id }) => onTrial.has(id)).map(getVersion));
   const candidate = {
@@ -84,5 +84,5 @@ export function toQuestion(trial: ServiceTrial, all: readonly Instance[]): Quest
     isAlone: countPeers(trial, all) === 0,
     isTaking: taking.length > 0,
   };
-  return { ns, service, id: rollout, step: String(step), candidate };
+  return { ns, service, id: rollout, step: String(step), candidate, isAnnouncement };
 }

@@ -16,6 +16,8 @@ export type ServiceTrial = {
   readonly taking: readonly string[];
   /** The time by which the step has outlasted `every`. It is negative until then. */
   readonly overtimeMs: number;
+  /** Whether the instances are yet to be told of the step. */
+  readonly isAnnouncement?: boolean;
 };
 
 export type TrialVerdict = {

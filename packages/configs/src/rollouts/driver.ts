@@ -83,7 +83,7 @@ export class Driver {
     const mayTry = isOpen(progress) && progress.plan.steps.length > 0;
     const cohorts = mayTry ? listCohorts(progress, census.readers) : new Map<string, Cohort>();
     const overtimeMs = measureOvertimeMs(progress, timing);
-    const verdicts = await this.#evaluate(change.id, progress, cohorts, overtimeMs);
+    const verdicts = await this.#evaluate(change.id, progress, cohorts, { overtimeMs });
 
     return { progress, census, cohorts, waits, timing, verdicts };
   }
@@ -130,7 +130,7 @@ export class Driver {
 
   /** Has the callers observe a step before any reader is told of it, because its first calls are the evidence. */
   async #announce({ id }: Change, cohorts: Situation['cohorts'], next: Progress): Promise<Progress> {
-    await this.#evaluate(id, next, cohorts, -next.plan.every * 1000);
+    await this.#evaluate(id, next, cohorts, { overtimeMs: -next.plan.every * 1000, isAnnouncement: true });
     return next;
   }
 
@@ -150,7 +150,12 @@ export class Driver {
     return new Map(await Promise.all(rankings));
   }
 
-  async #evaluate(rollout: string, progress: Progress, cohorts: Situation['cohorts'], overtimeMs: number) {
+  async #evaluate(
+    rollout: string,
+    progress: Progress,
+    cohorts: Situation['cohorts'],
+    moment: Pick<ServiceTrial, 'overtimeMs' | 'isAnnouncement'>,
+  ) {
     const verdicts = new Map<string, TrialVerdict>();
     if (progress.state !== 'trial') return verdicts;
 
@@ -160,7 +165,7 @@ export class Driver {
       if (!trial) return;
 
       const step = progress.step - 1;
-      verdicts.set(key, await this.#host.evaluator.evaluate({ ...trial, rollout, step, overtimeMs }));
+      verdicts.set(key, await this.#host.evaluator.evaluate({ ...trial, ...moment, rollout, step }));
     };
     await Promise.all(progress.trial.map(evaluateGroup));
     return verdicts;

@@ -42,6 +42,7 @@ export class SocketClient implements ObserverClient, Reporter {
   /** Sends a frame to the client. The socket sets this. */
   onTrial: ((frame: TrialFrame) => void) | undefined;
   readonly address: string;
+  readonly connectedAtMs: number;
   readonly #observers: Observers;
   readonly #traffic: TrafficTable;
   /** The subscriptions with `calls`, by their id. */
@@ -64,6 +65,7 @@ export class SocketClient implements ObserverClient, Reporter {
     this.#traffic = traffic;
     this.#observers = observers;
     this.address = address;
+    this.connectedAtMs = observers.clock.wallMs();
   }
 
   /** Records a subscription. `seen` and `feed` are passed on to `Observers.add`. */

@@ -81,13 +81,16 @@ export class Observation {
   }
 
   /** Adds the rows of one report that concern the service. */
-  addCalls({ caller, user = '' }: Pick<Report, 'caller' | 'user'>, rows: readonly ReportRow[]): void {
+  addCalls(
+    { caller, user = '', reporter }: Pick<Report, 'caller' | 'user' | 'reporter'>,
+    rows: readonly ReportRow[],
+  ): void {
     const { candidate } = this.question;
     const wallMs = this.#clock.wallMs();
     for (const row of rows) {
       if (row.served && row.uncounted) this.#isUncounted = true;
       // Another cluster has rollouts of its own.
-      if (row.remote || this.past?.take(row)) continue;
+      if (row.remote || this.past?.take(row, reporter?.connectedAtMs)) continue;
 
       const place =
         'version' in candidate ? placeInCanary(row, candidate) : placeInTrial(row, candidate, this.#onTrial);

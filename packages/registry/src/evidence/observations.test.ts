@@ -19,6 +19,7 @@ const TRIAL: Question = {
   candidate: { instances: ['a'], versions: ['2'], isAlone: false, isTaking: false },
 };
 const TAKING = { ...TRIAL, candidate: { ...TRIAL.candidate, isTaking: true } } as Question;
+const ANNOUNCEMENT = { ...TAKING, isAnnouncement: true };
 const FAILED = { service: 'orders', version: '2', calls: 9, errors: 9, statuses: { 500: 9 } };
 
 function createServer() {
@@ -27,7 +28,7 @@ function createServer() {
   const frames: TrialFrame[] = [];
   const observations = new Observations(clock, table, (frame) => frames.push(frame));
   const report = (...rows: ReportRow[]) => table.add('default', 'web', rows, () => true);
-  return { clock, frames, observations, report };
+  return { clock, table, frames, observations, report };
 }
 
 /** Returns the calls of the candidate, of its peers and of its past. */
@@ -60,9 +61,11 @@ test('a call that both its caller and its instance report counts once in each so
 });
 
 test("calls from before a trial are its past, but not the trial's own calls that a client brings from another server", () => {
-  const { observations, report } = createServer();
-  const trial = observations.observe(TAKING);
+  const { observations, report, table, clock } = createServer();
+  const trial = observations.observe(ANNOUNCEMENT);
 
+  const newcomer = { connectedAtMs: clock.wallMs() + 100, listInstances: () => [] };
+  table.add('default', 'web', [{ ...FAILED, instance: 'a', trial: 0 }], () => true, undefined, newcomer);
   report({ ...FAILED, instance: 'a', trial: 1, onTrial: true });
   assert.deepEqual(countCalls(trial.report().calls), [0, 0, 0]);
   report({ ...FAILED, instance: 'a', trial: 0 });
@@ -72,7 +75,7 @@ test("calls from before a trial are its past, but not the trial's own calls that
 test('a server that hears of a trial late, as after its restart, takes no calls for its past', () => {
   const { observations, report } = createServer();
   report({ ...FAILED, instance: 'a' });
-  assert.deepEqual(countCalls(observations.observe(TRIAL).report().calls), [0, 0, 0]);
+  assert.deepEqual(countCalls(observations.observe(TAKING).report().calls), [0, 0, 0]);
 });
 
 test('calls to an instance that is still taking the value do not count as having tried it', () => {

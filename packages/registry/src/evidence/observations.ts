@@ -91,7 +91,7 @@ export class Observations {
     return observation;
   }
 
-  #findPast(service: ServiceId, { isAlone, isTaking }: InstancesOnTrial): TrialPast {
+  #findPast({ isAnnouncement, ...service }: Question, { isAlone }: InstancesOnTrial): TrialPast {
     const last = this.listTrials(service).at(-1);
     if (last) this.#noteEnd(last);
 
@@ -104,7 +104,7 @@ export class Observations {
       slots,
       isAlone,
       followsTrialValue: Boolean(aborted),
-      isLate: !isTaking,
+      isLate: !isAnnouncement,
     };
     return new TrialPast(start, this.#listLastRows(service));
   }

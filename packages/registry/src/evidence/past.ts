@@ -40,7 +40,7 @@ type Start = {
   readonly isAlone: boolean;
   /** Some instances had a value until just now which has not been promoted. */
   readonly followsTrialValue: boolean;
-  /** This server has heard of the trial only after its instances had changed, so it cannot tell their past from the trial's own calls. */
+  /** This server has heard of the trial only after its instances were told, so it cannot tell their past from the trial's own calls. */
   readonly isLate: boolean;
 };
 
@@ -72,11 +72,11 @@ export class TrialPast {
     if (this.#instances.size > size) this.#summaries = {};
   }
 
-  /** Takes a row if its calls precede the trial, and returns whether they do. */
-  take(row: ReportRow): boolean {
+  /** Takes a row if its client has counted it before it heard of the trial from this server, and returns whether that is so. */
+  take(row: ReportRow, connectedAtMs = 0): boolean {
     const precedes = row.trial !== undefined && row.trial < this.sinceMs;
-    // A client that has come from another server may bring calls of this trial, counted under that server's frame.
-    if (precedes && !row.onTrial) this.#add(row);
+    // A client that has come from another server brings calls of this trial, counted under that server's frame or under none.
+    if (precedes && !row.onTrial && connectedAtMs <= this.sinceMs) this.#add(row);
     return precedes;
   }
 

@@ -29,6 +29,8 @@ export type Question = ServiceId & {
   /** Identifies its present step. Each step is evaluated by its own calls. */
   readonly step: string;
   readonly candidate: NewVersion | InstancesOnTrial;
+  /** The trial's instances are yet to be told of the step, so all their calls so far are their past. */
+  readonly isAnnouncement?: boolean;
   /** The trial has done no harm, so its calls may be the past of the next. */
   readonly hasPassed?: boolean;
   /** What the asking server wants its successor to know. */

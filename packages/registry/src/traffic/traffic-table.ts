@@ -64,6 +64,8 @@ export type VersionTotal = {
 
 /** The client on one socket. */
 export type Reporter = {
+  /** The wall time at which the socket was opened. */
+  readonly connectedAtMs: number;
   /** Returns the instances that the client registers. */
   listInstances(): readonly { readonly namespace: string; readonly service: string; readonly id: string }[];
 };

@@ -67,7 +67,7 @@ export class TrialSimulation {
     const { clock, source } = this.traffic;
     const startMs = clock.nowMs();
     const step = { ...SERVICE, rollout, step: 0, instances: [id], taking: [], overtimeMs: -EVERY_MS };
-    this.traffic.gather(toQuestion({ ...step, taking: [id] }, source.all));
+    this.traffic.gather(toQuestion({ ...step, taking: [id], isAnnouncement: true }, source.all));
     this.#onTrial = id;
     for (;;) {
       const trial = { ...step, overtimeMs: clock.nowMs() - startMs - EVERY_MS };
