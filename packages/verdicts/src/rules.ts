@@ -125,8 +125,10 @@ function isSlower(candidate: CallCounters, control: CallCounters, excess: number
   return computeRate(count(candidate, 'candidate')) > computeRate(count(control, 'control')) + excess;
 }
 
-function isQueueing({ symptom }: Comparison, { load, hasOutage }: Context): boolean {
-  return symptom.delay !== undefined && (load > OVERLOAD || hasOutage);
+/** Some calls find a queue empty, unless the instance has about twice the load of its peers. */
+function isQueueing({ symptom, table }: Comparison, { load, hasOutage }: Context): boolean {
+  const isOverloaded = load > OVERLOAD && computeRate(table.candidate) <= MOST * load;
+  return symptom.delay !== undefined && (isOverloaded || hasOutage);
 }
 
 /** A restart fails the calls of a moment. One side may report a common outage a moment before the other, or with a backlog seconds after it. */

@@ -69,8 +69,8 @@ export class Harm implements TrialEvaluator {
   /** The traffic figures lack the calls that only an instance's metrics have shown. */
   #listCalledInTrials(service: ServiceId) {
     const trials = this.#registry.inquiry.observations.listTrials(service);
-    const ids = trials.flatMap((trial) => trial.reportAll().called.control);
-    return ids.map((instance) => ({ instance, calls: 1, errors: 0, p50Ms: null }));
+    const called = trials.flatMap((trial) => trial.reportAll().called.control);
+    return called.map(([instance]) => ({ instance, calls: 1, errors: 0, p50Ms: null }));
   }
 
   /** Only the events tell an instance that has expired from one that has been deregistered. */

@@ -8,6 +8,7 @@ import { decide } from './verdict.ts';
 
 type Statuses = Record<string, number>;
 const ORDERS = { ns: 'default', service: 'orders' };
+const lasting = (ms: number, calls: number) => ({ latency: [findLatencyBin(ms), calls] });
 
 /** The instance `a` tries a value for 10 s, beside `peers` others, whose calls all go to `b`. */
 function createTrial(peers: number) {
@@ -97,7 +98,6 @@ test('an outage that the instance on trial reports first is no harm', () => {
 });
 
 test('neither one error nor a cold start in its past excuses an instance that has become far worse', () => {
-  const lasting = (ms: number, calls: number) => ({ latency: [findLatencyBin(ms), calls] });
   const failing = createTrial(7);
   failing.answer('a', { 500: 1 });
   const failed = failing.run(() => {
@@ -112,6 +112,16 @@ test('neither one error nor a cold start in its past excuses an instance that ha
     slow.answer('b', { 200: 14 }, lasting(10, 14));
   });
   assert.deepEqual([failed.verdict, slowed.verdict], ['harm', 'harm']);
+});
+
+test('a little more load does not excuse that every call hangs, nor do peers that come and go', () => {
+  const { answer, run } = createTrial(7);
+  const { verdict } = run((second) => {
+    answer('a', { 200: 13 }, lasting(1500, 13));
+    for (const id of 'bcdefgh') answer(id, { 200: 10 }, lasting(10, 10));
+    if (second < 3) answer(`gone-${second}`, { 200: 1 }, lasting(10, 1));
+  });
+  assert.equal(verdict, 'harm');
 });
 
 test('rare calls prove harm by the end of the step, although the service refuses many anyway', () => {

@@ -7,9 +7,11 @@ import {
   describeComparison,
   evaluate,
   MOST,
+  type Side,
   STANDARDS,
   type Verdict,
 } from '@muster/verdicts';
+import { findMedian } from './choice.ts';
 import { measureReach } from './reach.ts';
 import type { ServiceTrial, TrialVerdict } from './trial.ts';
 import type { Ailment } from './vitals.ts';
@@ -111,11 +113,12 @@ function findVerdict(trial: ServiceTrial, facts: TrialFacts): Finding {
 /** Evaluates the calls to the trial's instances, and the calls from them. */
 function evaluateSources(findings: Findings, isLate: boolean): (readonly [Source, Verdict])[] {
   const { calls, overlapping, outgoing, called } = findings;
-  const evaluateIncoming = (source: Source) => {
-    const { evidence, past, totals } = source;
-    const load =
-      totals.candidate.calls / called.candidate.length / (totals.control.calls / called.control.length);
-    return [source, evaluate({ evidence, past, standard: STANDARDS.setting, load, isLate })] as const;
+  // Peers that come and go during a deployment would lower a mean.
+  const countUsualCalls = (side: Side): number => findMedian(called[side].map(([, count]) => count));
+  const load = countUsualCalls('candidate') / countUsualCalls('control');
+  const evaluateIncoming = (source: Source): [Source, Verdict] => {
+    const { evidence, past } = source;
+    return [source, evaluate({ evidence, past, standard: STANDARDS.setting, load, isLate })];
   };
 
   // Only callers see refused connections and timeouts, so their reports count even if the instances have seen more.

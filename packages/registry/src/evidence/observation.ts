@@ -24,7 +24,7 @@ const createPhase = (beganMs: number) => {
   return {
     beganMs,
     totals: { calls: createTotals(), overlapping: createTotals(), outgoing: createTotals() },
-    called: { candidate: new Set<string>(), control: new Set<string>() },
+    called: { candidate: new Map<string, number>(), control: new Map<string, number>() },
   };
 };
 
@@ -116,7 +116,9 @@ export class Observation {
     const { instance, calls, errors, statuses, latency = [] } = row;
     const { totals, called } = this.#phase;
     totals[source][side].add({ calls, errors, noInstance: 0, statuses, latency });
-    if (instance && called[side].size < CALLED_MAX) called[side].add(instance);
+    const before = called[side].get(instance ?? '');
+    const hasRoom = before !== undefined || called[side].size < CALLED_MAX;
+    if (instance && hasRoom) called[side].set(instance, (before ?? 0) + calls);
   }
 
   /** Adds the calls that one of the service's instances has made. `recent` has its calls before these. */

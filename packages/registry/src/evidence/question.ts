@@ -53,13 +53,15 @@ export type Source = {
   readonly totals: Sides<Counts>;
 };
 
+type Called = readonly [instance: string, calls: number];
+
 export type Findings = Readonly<Record<SourceName, Source>> & {
   /** The time for which the present phase has been observed. */
   readonly elapsedMs: number;
   /** The time since the last call was reported, or else since the rollout began. */
   readonly quietMs: number;
-  /** Some of the instances that have had calls in the present phase. */
-  readonly called: Sides<readonly string[]>;
+  /** Some of the instances that have had calls in the present phase, with the number of those. */
+  readonly called: Sides<readonly Called[]>;
   /** An instance has reported that it is busy, and cannot count its answers. */
   readonly isUncounted?: boolean;
 };
@@ -69,7 +71,7 @@ export const namePhase = ({ step, candidate }: Question): string =>
 
 /** Adds up the findings of several servers. */
 export function mergeFindings(all: readonly Findings[]): Findings {
-  const listCalled = (side: Side): string[] => [...new Set(all.flatMap(({ called }) => called[side]))];
+  const listCalled = (side: Side): Called[] => addUpCalled(all.flatMap(({ called }) => called[side]));
   return {
     calls: mergeSources(all.map(({ calls }) => calls)),
     overlapping: mergeSources(all.map(({ overlapping }) => overlapping)),
@@ -79,6 +81,12 @@ export function mergeFindings(all: readonly Findings[]): Findings {
     called: { candidate: listCalled('candidate'), control: listCalled('control') },
     isUncounted: all.some(({ isUncounted }) => isUncounted),
   };
+}
+
+function addUpCalled(parts: readonly Called[]): Called[] {
+  const sums = new Map<string, number>();
+  for (const [instance, calls] of parts) sums.set(instance, (sums.get(instance) ?? 0) + calls);
+  return [...sums];
 }
 
 function mergeSources(all: readonly Source[]): Source {
