@@ -4436,6 +4436,9 @@ components:
           type: array
           items: { $ref: "#/components/schemas/ConfigDifference" }
           description: The fields that differ.
+        more:
+          type: integer
+          description: The number of further fields that differ, for which the answer has no room.
     ConfigOrigin:
       type: object
       description: One field of a merged value.
@@ -4469,6 +4472,9 @@ components:
           type: array
           items: { $ref: "#/components/schemas/ConfigOrigin" }
           description: The fields.
+        more:
+          type: integer
+          description: The number of further fields, for which the answer has no room.
     ConfigReader:
       type: object
       description: A program that follows a configuration, with its last answer.
@@ -4634,6 +4640,9 @@ components:
           type: array
           items: { $ref: "#/components/schemas/ConfigDifference" }
           description: How their merged value would change.
+        more:
+          type: integer
+          description: The number of further fields that would change, for which the answer has no room.
     ConfigHiding:
       type: object
       description: A higher layer that has other values for fields which a change touches, so that its readers do not get those.
@@ -4752,6 +4761,9 @@ components:
           type: array
           items: { $ref: "#/components/schemas/ConfigEffect" }
           description: In a dry run, what the readers of each namespace would get.
+        moreEffects:
+          type: integer
+          description: The number of further values that the dry run touches. The answer has no room for them, so they were not compared.
     ConfigRolloutPatch:
       type: object
       description: Ends a change by hand.

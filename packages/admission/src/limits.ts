@@ -110,6 +110,20 @@ export const LIMITS = /* @__PURE__ */ named({
   // A list grows by megabytes in one time slice, and that of an evicted client is freed only at its next one.
   leaseLists: { counts: 'lists of more than 1,024 leases', concurrency: 4 },
 
+  // Each of these two has a thread. What runs has been sent there, so that the thread does not wait for the next task.
+  configTasks: {
+    counts: 'texts of configurations that are parsed or compared for clients',
+    capacity: 20_000,
+    concurrency: 8,
+    clientConcurrency: 2,
+  },
+  // The reads and subscriptions that wait for them bound their number.
+  configMerges: {
+    counts: 'merges of layers for readers, by configuration',
+    concurrency: 32,
+    clientConcurrency: 2,
+  },
+
   // The checks share their threads with the log's writes.
   tokenChecks: { counts: 'calls that wait for the first check of a JWT', capacity: 16_384, concurrency: 1 },
   // Each is a change of permissions, after which every member checks all of its watches.

@@ -27,12 +27,15 @@ import type { Change } from './store/records.ts';
 import { ConfigTable } from './store/table.ts';
 import { Texts } from './store/texts.ts';
 import { ConfigWriter } from './store/writer.ts';
+import type { ConfigWorker } from './worker/config-worker.ts';
 
 /** The options of a write, which begins a change. */
 export type ChangeOptions = WriteOptions & WaitOptions;
 
 type ConfigsOptions = Pick<CommandHost, 'identify'> & {
   readonly registry: Registry;
+  /** Parses, merges and compares. A server has that of `createConfigWorker`. */
+  readonly worker: ConfigWorker;
   /** Evaluates trials in place of the callers' reports and the health checks, as in a simulator. */
   readonly evaluator?: TrialEvaluator;
   /** Makes a stand-alone gateway known to the other servers, so that they ask it about its readers. */
@@ -69,16 +72,16 @@ export class Configs {
   readonly #rollouts: Rollouts;
   readonly #requests: RolloutRequests;
 
-  constructor({ registry, identify, announce, evaluator }: ConfigsOptions) {
+  constructor({ registry, worker, identify, announce, evaluator }: ConfigsOptions) {
     const store = new OwnStore(new Session(registry.session.context, undefined, REMEDY));
     const texts = new Texts(store);
     this.table = new ConfigTable(store);
-    this.values = new MergedValues(this.table, texts);
+    this.values = new MergedValues(this.table, texts, worker);
     this.writer = new ConfigWriter(store, this.table, texts);
     this.access = new ConfigAccess(registry.context);
 
     const { table, values, writer, access } = this;
-    this.#parts = { store, texts, table, values, writer, access };
+    this.#parts = { store, texts, table, values, writer, access, worker };
     this.directWrites = new DirectWrites(this.#parts, identify);
     this.#queries = new ConfigQueries(this.#parts, this.directWrites);
 

@@ -9,3 +9,4 @@ export { type LayerId, listLayers, type Selection, toLayerKey } from './store/la
 export type { Value } from './store/merged-values.ts';
 export type { Change, Version } from './store/records.ts';
 export { ConfigMistake } from './values/mistake.ts';
+export { createConfigWorker } from './worker/config-worker.ts';

@@ -6,6 +6,7 @@ import { Registry } from '@muster/registry';
 import type { LocalApi } from '../../member/src/index.ts';
 import { SimCluster, type SimMember } from '../../member/test/sim-cluster.ts';
 import { Configs, guardPlainKeys, type LayerId, type WriteOptions } from '../src/index.ts';
+import { inlineWorker } from './inline-worker.ts';
 
 export const OWN = { internal: true };
 
@@ -34,7 +35,11 @@ export function startServer(
     prng: cluster.prng,
     log: { debug() {}, info: note, warn: note },
   });
-  const configs: Configs = new Configs({ registry, identify: (call) => store.asUser(call, (name) => name) });
+  const configs: Configs = new Configs({
+    registry,
+    worker: inlineWorker,
+    identify: (call) => store.asUser(call, (name) => name),
+  });
 
   const left = new AbortController();
   const isElected = () => m.member?.isLeader ?? false;

@@ -2,7 +2,7 @@
 
 import { setMaxListeners } from 'node:events';
 import { MemoryBudget, Refusals } from '@muster/admission';
-import { Configs } from '@muster/configs';
+import { Configs, createConfigWorker } from '@muster/configs';
 import {
   createGateway,
   createRegistrants,
@@ -154,7 +154,8 @@ function openRegistry(runtime: Runtime, options: AssemblyOptions) {
     },
   });
 
-  const configs: Configs = new Configs({ registry, identify, announce: gateways.announce });
+  const worker = createConfigWorker(runtime.clock);
+  const configs: Configs = new Configs({ registry, worker, identify, announce: gateways.announce });
 
   registry.events.record(isLeader ?? (() => gateways.isElected));
   const left = new AbortController();

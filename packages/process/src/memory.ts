@@ -68,6 +68,7 @@ export const PROJECT_POLICY: MemoryPolicy = {
 const LARGE_HEAP_BYTES = 256 * MIB;
 /** The share of one core from which compiled code is worth its memory. */
 const BUSY_CPU_SHARE = 0.1;
+const WORKER_SAMPLE_MS = 250;
 
 /** The flags of V8 that this module sets. Each is left alone if a flag of the operator matches its pattern. */
 const OVERRIDDEN_BY = {
@@ -115,15 +116,27 @@ export function limitMemory(policy: MemoryPolicy): void {
   const trim = prepareMallocTrim();
   const trimSoon = trim && paceTrims(trim, BACKGROUND_CLOCK);
   const activity = new ActivityMeter();
-  new PerformanceObserver((collections) => {
+  const adapt = (collections: number): void => {
     const { user, system } = process.cpuUsage();
     const cpuMs = (user + system) / 1000;
-    activity.recordCollections(collections.getEntries().length, cpuMs, performance.now());
+    activity.recordCollections(collections, cpuMs, performance.now());
 
     if (policy.delaysCompilers && activity.cpuShare >= BUSY_CPU_SHARE) allowCompilers(true);
     limitHeap(policy, activity.collectionsPerSecond >= policy.busyCollectionsPerSecond);
+  };
+  new PerformanceObserver((collections) => {
+    adapt(collections.getEntries().length);
     trimSoon?.();
   }).observe({ type: 'gc' });
+
+  // The flags hold for all threads, but the work of another thread causes no collections in this one.
+  process.on('worker', (worker) => {
+    const timer = setInterval(() => adapt(0), WORKER_SAMPLE_MS).unref();
+    worker.once('exit', () => {
+      clearInterval(timer);
+      trimSoon?.();
+    });
+  });
 }
 
 function limitMemoryOutsideHeap(): void {

@@ -1,8 +1,9 @@
 /** Gives a change the form that clients see. */
-import type { ConfigChangedLayer, ConfigEffect, ConfigRollout, ConfigServiceTrial } from '@muster/contract';
+import type { ConfigChangedLayer, ConfigRollout, ConfigServiceTrial } from '@muster/contract';
 import type { Summary, TrialGroup } from '../progress/progress.ts';
 import type { Census } from '../readers/facts.ts';
 import { countReaders, summarize, summarizeFinally } from '../readers/standing.ts';
+import type { Effects } from '../store/effects.ts';
 import { omitUndefined } from '../store/history.ts';
 import { toConfigLayer } from '../store/layer-id.ts';
 import type { Change, Proposal, Version } from '../store/records.ts';
@@ -31,9 +32,9 @@ export function describeChange(change: Change, summary: Summary): ConfigRollout 
 }
 
 /** Describes a dry run, which asks no reader. */
-export function describePlan(proposal: Proposal, effects: ConfigEffect[]): ConfigRollout {
+export function describePlan(proposal: Proposal, effects: Effects): ConfigRollout {
   const nobody = { readers: countReaders([]), attention: [] };
-  return { ...describeProposal(proposal), state: 'planned', done: true, ...nobody, effects };
+  return { ...describeProposal(proposal), state: 'planned', done: true, ...nobody, ...effects };
 }
 
 /** Describes a write that has left the layers as they were. */

@@ -119,7 +119,10 @@ export class RolloutRequests {
       return this.#end(change, { state: 'rolled-back', reason: options.note }, options, call);
 
     await access.checkPublish(change.layers, call);
-    return describePlan({ id: '', startedAt: change.startedAt, replaces: [change.id], layers: [] }, []);
+    return describePlan(
+      { id: '', startedAt: change.startedAt, replaces: [change.id], layers: [] },
+      { effects: [] },
+    );
   }
 
   async #end(

@@ -1,5 +1,5 @@
 /** Writes the changes that clients ask for. A change begins as an offer, and its rollout decides the rest. */
-import { type ConfigApply, type ConfigEffect, type ConfigFormat, KvError } from '@muster/contract';
+import { type ConfigApply, type ConfigFormat, KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { type PlanOptions, startProgress } from '../progress/plan.ts';
 import { Drafter, type Intent } from './drafts.ts';
@@ -12,7 +12,7 @@ import {
   parseFiles,
   refuseEditsByHand,
 } from './edits.ts';
-import { listEffects } from './effects.ts';
+import { type Effects, listEffects } from './effects.ts';
 import { noSuchLayer, readHistory } from './history.ts';
 import { describeLayer, type LayerId, toLayerId, toLayerKey } from './layer-id.ts';
 import type { PlainKeys, StoreParts } from './parts.ts';
@@ -38,7 +38,7 @@ export type LayerText = LayerId & {
 /** What a write has led to. */
 export type Written =
   | { readonly kind: 'offered'; readonly change: Change }
-  | { readonly kind: 'planned'; readonly proposal: Proposal; readonly effects: ConfigEffect[] }
+  | { readonly kind: 'planned'; readonly proposal: Proposal; readonly effects: Effects }
   /** `layers` are the current versions of the layers that were named. */
   | { readonly kind: 'unchanged'; readonly layers: readonly Version[] };
 
@@ -74,15 +74,15 @@ export class ConfigCommands {
     const id = toLayerId(layer);
     await this.#parts.access.checkPublish([id], call);
     const file = { ...id, format, text, ...(secret !== undefined && { secret }) };
-    const edits = await parseFiles([file], this.#parts.store);
+    const edits = await parseFiles([file], this.#parts.worker, call);
     return this.#write({ action: 'set', ids: [id], listEdits: () => edits }, options, call);
   }
 
   async apply(request: ConfigApply, options: WriteOptions, call: CallOptions): Promise<Written> {
-    const { store, table, access } = this.#parts;
+    const { table, access, worker } = this.#parts;
     const ids = request.files.map(getLayerOfFile);
     await (ids.length === 0 ? access.checkLogin(call) : access.checkPublish(ids, call));
-    const files = await parseFiles(request.files, store);
+    const files = await parseFiles(request.files, worker, call);
 
     const check: Intent['check'] = (edits, isHidden) =>
       request.overwrite || refuseEditsByHand(table, edits, isHidden);

@@ -1,10 +1,9 @@
 /** Turns a client's edits into a change: it checks permissions, spreads secrecy, leaves out what is unchanged, and numbers the rest. */
 import type { Prng } from '@muster/base';
-import { type ConfigDifference, type ConfigFields, KvError } from '@muster/contract';
+import { type ConfigFields, KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { OPEN_CHANGES_MAX } from '../progress/plan.ts';
 import type { Progress } from '../progress/progress.ts';
-import { listDifferences, summarizeFields } from '../values/index.ts';
 import { type Edit, loadContent } from './edits.ts';
 import { describeLayer, type LayerId, toLayerId, toLayerKey } from './layer-id.ts';
 import { cut } from './own-store.ts';
@@ -34,28 +33,7 @@ export type Intent = Authorship & {
 
 export const createChangeId = (prng: Prng): string => prng.uint64().toString(16).padStart(16, '0');
 
-/** Works like `listDifferences`, but shows only which fields exist, and calls all of those changed that are on both sides. */
-export function listBlindDifferences(
-  before: string | undefined,
-  after: string | undefined,
-): ConfigDifference[] {
-  const [old, now] = [before, after].map(
-    (json) => new Set(listDifferences(undefined, json).map(({ path }) => path)),
-  ) as [Set<string>, Set<string>];
-  return [...new Set([...old, ...now])].map((path) => {
-    if (!old.has(path)) return { path, change: 'added' };
-    return { path, change: now.has(path) ? 'changed' : 'removed' };
-  });
-}
-
-/** Summarizes differences in about `charsMax` characters. */
-export function abridgeFields(differences: readonly ConfigDifference[], charsMax: number): ConfigFields {
-  let chars = 0;
-  const named = differences.filter(({ path }) => (chars += path.length + 3) <= charsMax);
-  const { more = 0, ...fields } = summarizeFields(named);
-  const unnamed = more + differences.length - named.length;
-  return unnamed > 0 ? { ...fields, more: unnamed } : fields;
-}
+export { abridgeFields } from '../worker/comparisons.ts';
 
 /** Drafts one request's change, and drafts it again if its layers move before it is written. */
 export class Drafter {
@@ -161,21 +139,15 @@ export class Drafter {
   }
 
   async #build(edits: readonly Edit[], replaced: readonly Change[]): Promise<Draft> {
-    const { store, table, texts } = this.#parts;
+    const { store } = this.#parts;
     const { by, for: actsFor, note, progress } = this.#intent;
     const id = createChangeId(store.session.context.prng);
     const layers: Version[] = [];
+    const charsMax = FIELDS_CHARS_MAX / Math.max(edits.length, 100);
     for (const some of cut(edits, LOADED_AT_ONCE)) {
-      const befores = await Promise.all(some.map((edit) => texts.loadJson(table.getCurrent(edit))));
-      for (const [at, edit] of some.entries()) {
-        const compare = this.#isHidden(edit) ? listBlindDifferences : listDifferences;
-        const fields = abridgeFields(
-          compare(befores[at], edit.content?.json),
-          FIELDS_CHARS_MAX / Math.max(edits.length, 100),
-        );
-        layers.push({ ...this.#toVersion(edit, `${id}/${layers.length}`), fields });
-        if (edits.length > 1) await store.pause();
-      }
+      const fields = await Promise.all(some.map((edit) => this.#summarize(edit, charsMax)));
+      for (const [at, edit] of some.entries())
+        layers.push({ ...this.#toVersion(edit, `${id}/${layers.length}`), fields: fields[at] });
     }
 
     const startedAt = new Date(store.clock.wallMs()).toISOString();
@@ -183,6 +155,14 @@ export class Drafter {
     const proposal = { id, startedAt, by, for: actsFor, note, replaces, layers };
     const contents = edits.flatMap(({ content }, at) => (content ? [[`${id}/${at}`, content] as const] : []));
     return { proposal, texts: new Map(contents), progress, replaced };
+  }
+
+  async #summarize(edit: Edit, charsMax: number): Promise<ConfigFields> {
+    const { table, texts, worker } = this.#parts;
+    const before = await texts.loadLayers([table.getCurrent(edit)]);
+    const after = edit.content ? [edit.content.json] : [];
+    const shows = this.#isHidden(edit) ? 'names' : 'values';
+    return worker.run(this.#intent.call, 'summarize', before, after, { shows, charsMax });
   }
 
   #toVersion(edit: Edit, textId: string): Version {

@@ -9,11 +9,12 @@ import {
   KvError,
   type ConfigMistake as Mistake,
 } from '@muster/contract';
-import { ConfigMistake, parseConfig } from '../values/index.ts';
+import type { CallOptions } from '@muster/kv';
+import { ConfigMistake } from '../values/mistake.ts';
+import type { ConfigWorker } from '../worker/config-worker.ts';
 import { getVersion, noSuchLayer, omitUndefined, requireValid } from './history.ts';
 import { describeLayer, getScope, type LayerId, toLayerId, toLayerKey } from './layer-id.ts';
-import type { OwnStore } from './own-store.ts';
-import { hashSource, hashValue, type Version } from './records.ts';
+import type { Version } from './records.ts';
 import { type ConfigTable, findCandidate } from './table.ts';
 import type { Text, Texts } from './texts.ts';
 
@@ -43,7 +44,11 @@ export const getLayerOfFile = ({ name, ns = DEFAULT_NAMESPACE, lane }: ConfigFil
   toLayerId({ name, ns, lane });
 
 /** Reads all files. Rejects with BAD_REQUEST, which has the `mistakes` of all of them. */
-export async function parseFiles(files: readonly ConfigFile[], store: OwnStore): Promise<Edit[]> {
+export async function parseFiles(
+  files: readonly ConfigFile[],
+  worker: ConfigWorker,
+  call: CallOptions,
+): Promise<Edit[]> {
   const edits = new Map<string, Edit>();
   const origins = new Map<string, ConfigFile>();
   const mistakes: Mistake[] = [];
@@ -55,7 +60,7 @@ export async function parseFiles(files: readonly ConfigFile[], store: OwnStore):
     try {
       if (first)
         throw new ConfigMistake(`${first.file ?? 'another file'} is the same layer: keep one of them`);
-      edits.set(toLayerKey(id), { ...id, content: await parseFile(file), secret: file.secret });
+      edits.set(toLayerKey(id), { ...id, content: await parseFile(file, worker, call), secret: file.secret });
     } catch (error) {
       if (!(error instanceof ConfigMistake || error instanceof EncodingError)) throw error;
       const line = error instanceof ConfigMistake ? error.line : undefined;
@@ -65,7 +70,6 @@ export async function parseFiles(files: readonly ConfigFile[], store: OwnStore):
         cause: error.message.replace(/^line \d+: /, ''),
       });
     }
-    if (files.length > 1) await store.pause();
   }
 
   if (mistakes.length === 0) return [...edits.values()];
@@ -75,13 +79,18 @@ export async function parseFiles(files: readonly ConfigFile[], store: OwnStore):
   });
 }
 
-async function parseFile({ format, text, textBase64 }: ConfigFile): Promise<Content> {
+async function parseFile(
+  { format, text, textBase64 }: ConfigFile,
+  worker: ConfigWorker,
+  call: CallOptions,
+): Promise<Content> {
   const source = text ?? decodeVerbatim(Buffer.from(textBase64 ?? '', 'base64'));
   if (!source.isWellFormed())
     throw new ConfigMistake('the text has half of a surrogate pair, which UTF-8 cannot hold');
 
-  const json = await parseConfig(format, source);
-  return { format, source, json, hash: hashValue(json), sourceHash: hashSource(format, source) };
+  const { json, ...hashes } = await worker.run(call, 'parse', format, source);
+  // A text that is its own value is kept in memory once.
+  return { format, source, json: json === source ? source : json, ...hashes };
 }
 
 function describeMistake({ name = '', ns = DEFAULT_NAMESPACE, lane, file, line, cause }: Mistake): string {

@@ -1,16 +1,15 @@
 /** Finds the higher layers that keep the fields of a change from running readers. It checks no permissions. */
-import { abridged, groupBy } from '@muster/base';
+import { groupBy } from '@muster/base';
 import type { ConfigHiding } from '@muster/contract';
-import { listOverrides } from '../values/index.ts';
 import { readHistory } from './history.ts';
 import { type LayerId, listLayers, type Selection, toLayerId, toLayerKey } from './layer-id.ts';
 import type { StoreParts } from './parts.ts';
 import { ifExists, isPromoted, type Version } from './records.ts';
 
 /** A change names at most this many layers, each with this many fields. */
-const NAMED_MAX = { layers: 20, fields: 10, pathChars: 200 };
+const NAMED_MAX = { layers: 20, fields: 10 };
 
-type Parts = Pick<StoreParts, 'store' | 'table' | 'texts'>;
+type Parts = Pick<StoreParts, 'store' | 'table' | 'texts' | 'worker'>;
 type Reader = Selection & { readonly id: string };
 
 /** One layer of a change, with the version from which it is meant to differ. */
@@ -88,7 +87,7 @@ async function listHiding(
 
 /** `stack` has the layers that some readers merge, the lowest first. */
 async function listHiddenFields(
-  { store, table, texts }: Parts,
+  { table, texts, worker }: Parts,
   edits: ReadonlyMap<string, Edit>,
   stack: readonly LayerId[],
 ): Promise<HiddenField[]> {
@@ -105,12 +104,19 @@ async function listHiddenFields(
       after: await texts.loadJson(upper),
     });
     const own = { before: await texts.loadJson(edit.before), after: await texts.loadJson(edit.after) };
-    for (const { path, layer, isEqual } of listOverrides(own, await Promise.all(uppers.map(loadUpper)))) {
+    const above = await Promise.all(uppers.map(loadUpper));
+    const overrides = await worker.run(
+      { readersOf: id.name },
+      'sampleOverrides',
+      NAMED_MAX.fields,
+      own,
+      above,
+    );
+    for (const { path, layer, isEqual } of overrides) {
       const by = uppers[layer] as Version;
       // An author could otherwise test guesses at the values of a secret.
       if (!isEqual || by.secret) hidden.push({ path, by, isSecret: Boolean(by.secret ?? edit.after.secret) });
     }
-    await store.pause();
   }
   return hidden;
 }
@@ -118,7 +124,7 @@ async function listHiddenFields(
 /** `fields` are hidden by one layer. */
 function describeHiding(fields: readonly HiddenField[], readers: readonly Reader[]): ConfigHiding {
   const paths = new Set(fields.filter(({ path, isSecret }) => path && !isSecret).map(({ path }) => path));
-  const named = [...paths].slice(0, NAMED_MAX.fields).map((path) => abridged(path, NAMED_MAX.pathChars));
+  const named = [...paths].slice(0, NAMED_MAX.fields);
   return {
     ...toLayerId((fields[0] as HiddenField).by),
     readers: new Set(readers.map(({ id }) => id)).size,

@@ -1,10 +1,10 @@
 import { type ConfigFormat, unless } from '@muster/contract';
-import { mergeLayers, writeAsSpelled } from '../values/index.ts';
+import type { ConfigWorker } from '../worker/config-worker.ts';
 import type { Selection } from './layer-id.ts';
-import { type Change, hashValue, type Version } from './records.ts';
+import type { Change, Version } from './records.ts';
 import { SizedCache } from './sized-cache.ts';
 import type { ConfigTable } from './table.ts';
-import { ENTRY_CHARS, type Texts } from './texts.ts';
+import { ENTRY_CHARS, type Text, type Texts } from './texts.ts';
 
 /** What a reader gets. The same versions give the same object while it is in use, so that its encodings can be kept in a `WeakMap`. */
 export type Value = {
@@ -24,12 +24,14 @@ const CACHE_CHARS = 32 * 1024 * 1024;
 export class MergedValues {
   readonly #table: ConfigTable;
   readonly #texts: Texts;
+  readonly #worker: ConfigWorker;
   readonly #cache = new SizedCache<Value>(CACHE_CHARS);
   readonly #merging = new Map<string, Promise<Value>>();
 
-  constructor(table: ConfigTable, texts: Texts) {
+  constructor(table: ConfigTable, texts: Texts, worker: ConfigWorker) {
     this.#table = table;
     this.#texts = texts;
+    this.#worker = worker;
   }
 
   /** Resolves with a reader's value in the table's revision, or with what it would be after the promotion of `change`. */
@@ -65,10 +67,11 @@ export class MergedValues {
   ): Promise<Value> {
     const texts = await Promise.all(layers.map((version) => this.#texts.load(version)));
     const spellings = texts.map((text, at) => ({ ...text, format: layers[at]?.format }));
-    const file = format && writeAsSpelled(format, spellings);
-    const json = file === undefined ? mergeLayers(texts.map((text) => text.json)) : JSON.stringify(file);
-    const isOfOneLayer = file === undefined && layers.length === 1;
-    const hash = (isOfOneLayer && layers[0]?.hash) || hashValue(json);
+    const top = layers.at(-1) as Version;
+    const isAsStored = layers.length === 1 && format === undefined;
+    const { json, hash } = isAsStored
+      ? { json: (texts[0] as Text).json, hash: top.hash as string }
+      : await this.#worker.run({ readersOf: top.name }, 'merge', spellings, format);
 
     const value = { json, hash, layers, secret: layers.some(({ secret }) => secret) };
     this.#cache.set(key, value, ENTRY_CHARS + json.length);

@@ -1,3 +1,4 @@
+import type { ConfigWorker } from '../worker/config-worker.ts';
 import type { ConfigAccess } from './access.ts';
 import type { LayerId } from './layer-id.ts';
 import type { MergedValues } from './merged-values.ts';
@@ -14,6 +15,7 @@ export type StoreParts = {
   readonly values: MergedValues;
   readonly writer: ConfigWriter;
   readonly access: ConfigAccess;
+  readonly worker: ConfigWorker;
 };
 
 /** What the store needs from the follower of the keys `config/NAME`. See `DirectWrites`. */

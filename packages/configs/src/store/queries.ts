@@ -11,7 +11,6 @@ import {
   KvError,
 } from '@muster/contract';
 import type { CallOptions, ResponseHeader } from '@muster/kv';
-import { hideValues, listDifferences, listOrigins } from '../values/index.ts';
 import {
   findPromoted,
   getVersion,
@@ -125,26 +124,27 @@ export class ConfigQueries {
     asked: { from?: number | undefined; to?: number | undefined },
     call: CallOptions,
   ): Promise<ConfigDiff> {
-    const { access, texts } = this.#parts;
+    const { access, texts, worker } = this.#parts;
     const history = await this.#readHistory(id, call);
     const newer = asked.to === undefined ? findPromoted(history) : getVersion(history, id, asked.to);
     if (!newer) throw noSuchLayer(id);
 
     const from = asked.from ?? newer.before ?? 0;
     const versions = [from === 0 ? undefined : getVersion(history, id, from), newer];
-    const [before, after] = await Promise.all(
-      versions.map((version) => texts.loadJson(version && requireValid(version))),
-    );
-    const differences = listDifferences(before, after);
+    const load = (version: Version | undefined) => texts.loadLayers([version && requireValid(version)]);
+    const [before, after] = await Promise.all([load(versions[0]), load(newer)]);
 
     const isSecret = versions.some((version) => version && this.#isSecret(version));
-    if (!isSecret || (await access.mayReadSecret(id, call))) return { from, to: newer.version, differences };
-    return { from, to: newer.version, hidden: true, differences: hideValues(differences) };
+    const isHidden = isSecret && !(await access.mayReadSecret(id, call));
+    const compared = await worker.run(call, 'compare', before, after, {
+      shows: isHidden ? 'paths' : 'values',
+    });
+    return { from, to: newer.version, ...(isHidden && { hidden: true }), ...compared };
   }
 
   /** Tells which layer each value comes from. */
   async listOrigins(selection: Selection, call: CallOptions): Promise<ConfigOrigins> {
-    const { table, access, texts } = this.#parts;
+    const { table, access, texts, worker } = this.#parts;
     await this.#begin(selection.names.map(toDefaultLayer), call);
     const layers = table.select(selection);
     if (layers.length === 0) throw noSuchLayer({ ...selection, name: selection.names.at(-1) ?? '' });
@@ -153,14 +153,15 @@ export class ConfigQueries {
       call,
     );
 
-    const loaded = await Promise.all(layers.map((version) => texts.load(version)));
-    const values = listOrigins(loaded.map(({ json }) => json));
     const secrets = layers.filter(({ secret }) => secret);
-    const shown = { layers: layers.map(summarizeLayer), ...(secrets.length > 0 && { secret: true }) };
     const permissions = await Promise.all(secrets.map((id) => access.mayReadSecret(id, call)));
-    return permissions.includes(false)
-      ? { ...shown, hidden: true, values: hideValues(values) }
-      : { ...shown, values };
+    const isHidden = permissions.includes(false);
+    return {
+      layers: layers.map(summarizeLayer),
+      ...(secrets.length > 0 && { secret: true }),
+      ...(isHidden && { hidden: true }),
+      ...(await worker.run(call, 'findOrigins', await texts.loadLayers(layers), { isHidden })),
+    };
   }
 
   /** Lists the names in their order, each with the layers that the client may read. Without `all`, these are the layers that a reader in `ns` gets. */

@@ -63,6 +63,12 @@ export class Texts {
     return version?.hash === undefined ? undefined : (await this.load(version)).json;
   }
 
+  /** Resolves with the values of versions, without those of deletions. */
+  async loadLayers(versions: readonly (Version | undefined)[]): Promise<string[]> {
+    const values = await Promise.all(versions.map((version) => this.loadJson(version)));
+    return values.filter((json) => json !== undefined);
+  }
+
   remember(textId: string, text: Text): void {
     const chars = text.source.length + (text.json === text.source ? 0 : text.json.length);
     this.#cache.set(textId, text, ENTRY_CHARS + chars);

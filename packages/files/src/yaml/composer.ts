@@ -90,7 +90,7 @@ class Composer<T> {
   #next = 0;
   /** Where the latest node that is not empty begins. */
   #offset = 0;
-  /** What the aliases so far stand for. */
+  /** What the aliases and merge keys so far stand for. */
   #copiedBytes = 0;
   /** Whether a directive has given `!!` another meaning. */
   #hasOwnTypes = false;
@@ -181,10 +181,14 @@ class Composer<T> {
     const node = this.#anchors.get(anchor);
     if (!node) this.#refuse('an alias is inside its own anchor, and a value cannot hold such a cycle');
 
-    this.#copiedBytes += node.bytes;
+    this.#countCopy(node);
+    return node;
+  }
+
+  #countCopy({ bytes }: YamlNode<T>): void {
+    this.#copiedBytes += bytes;
     if (this.#copiedBytes > COPIED_BYTES_BASE + COPIED_BYTES_PER_CHAR * this.#source.text.length)
       this.#refuse('the aliases up to here repeat too much, because each counts as a copy of its anchor');
-    return node;
   }
 
   #composeSequence(): YamlNode<T> {
@@ -214,7 +218,10 @@ class Composer<T> {
       if (offsets.has(name) && !isMerge) this.#tolerate(describeRepeatedName(name));
       if (!isMerge) offsets.set(name, this.#offset);
 
+      const isAlias = this.#events[this.#next]?.type === EVENT_ID.ALIAS;
       const member = this.#composeNode();
+      // A merge copies its source, and a merge around it copies that again.
+      if (isMerge && !isAlias) this.#countCopy(member);
       if (isMerge) this.#merge(members, member.value);
       else members.set(name, member.value);
       bytes += name.length + member.bytes;

@@ -1,8 +1,10 @@
 /** Three servers with the real `Configs`, of which one is the leader. They crash, are cut off, and are restored from a backup. */
+
 import { MemoryBudget } from '@muster/admission';
 import { Configs } from '@muster/configs';
 import { type QueryPeers, Registry } from '@muster/registry';
 import type { TrialEvaluator } from '../../../../packages/configs/src/harm/trial.ts';
+import { inlineWorker } from '../../../../packages/configs/test/inline-worker.ts';
 import type { Oracle } from './oracle.ts';
 import type { SimReader } from './reader.ts';
 import { LEADERLESS_MS, SimStore } from './store.ts';
@@ -46,6 +48,7 @@ export class Server {
     this.registry = new Registry({ ...context, isMember: true, queryPeers });
     this.configs = new Configs({
       registry: this.registry,
+      worker: inlineWorker,
       identify: async () => undefined,
       evaluator: cluster.evaluator,
     });
