@@ -1837,8 +1837,11 @@ paths:
       summary: Write many layers as one change
       description: |
         Readers get all of the change or nothing. The body may have 32 MiB. A 400 lists the mistakes of all files in
-        `mistakes`. A 409 lists in `layers` those that were edited by hand since the last apply. `ns` and `lane` apply to
-        the files that name no namespace.
+        `mistakes`. `ns` and `lane` apply to the files that name no namespace.
+
+        Layers that differ from the files and that somebody else has written are left alone, and the others are written.
+        The response is then a 409 that lists them in `layers`, and has the change in `rollout`. With an `owner` and
+        `Prefer: respond-async` it is the change itself, with `drift`.
       parameters:
         - $ref: "#/components/parameters/configNs"
         - $ref: "#/components/parameters/configLane"
@@ -1999,6 +2002,7 @@ paths:
         - $ref: "#/components/parameters/changeMinCalls"
         - $ref: "#/components/parameters/changeDryRun"
         - $ref: "#/components/parameters/changePrefer"
+        - $ref: "#/components/parameters/changeIfVersion"
         - $ref: "#/components/parameters/ifMatch"
         - $ref: "#/components/parameters/ifNoneMatch"
       requestBody:
@@ -2051,6 +2055,7 @@ paths:
         - $ref: "#/components/parameters/changeMinCalls"
         - $ref: "#/components/parameters/changeDryRun"
         - $ref: "#/components/parameters/changePrefer"
+        - $ref: "#/components/parameters/changeIfVersion"
         - $ref: "#/components/parameters/ifMatch"
         - $ref: "#/components/parameters/ifNoneMatch"
       responses:
@@ -2107,7 +2112,7 @@ paths:
     get:
       operationId: diffConfig
       tags: [configs]
-      summary: Compare two versions of a layer
+      summary: Compare two versions of a layer, or two namespaces
       parameters:
         - $ref: "#/components/parameters/configNs"
         - $ref: "#/components/parameters/configLane"
@@ -2115,12 +2120,12 @@ paths:
         - $ref: "#/components/parameters/timeout"
         - name: from
           in: query
-          description: The earlier version. The default is the promoted one before `to`.
-          schema: { $ref: "#/components/schemas/ConfigVersionNumber" }
+          description: The earlier version, by default the promoted one before `to`, or a namespace. If only `to` is a namespace, the default is the request's.
+          schema: { $ref: "#/components/schemas/ConfigSide" }
         - name: to
           in: query
-          description: The later version. The default is the current one.
-          schema: { $ref: "#/components/schemas/ConfigVersionNumber" }
+          description: The later version, by default the current one, or a namespace. If only `from` is a namespace, the default is the request's.
+          schema: { $ref: "#/components/schemas/ConfigSide" }
       responses:
         "200":
           description: The differences
@@ -2284,7 +2289,7 @@ paths:
       summary: Return a layer to an earlier version
       description: |
         Without `version`, this ends a change that is under way, or else returns to the promoted version before the current
-        one. The value is offered to the readers, and has no trial. `If-Match` works as for `PUT`, so it fails during a change.
+        one, or deletes a layer that has just been created. The value is offered to the readers, and has no trial. `If-Match` works as for `PUT`, so it fails during a change.
       parameters:
         - $ref: "#/components/parameters/configNs"
         - $ref: "#/components/parameters/configLane"
@@ -2303,6 +2308,7 @@ paths:
         - $ref: "#/components/parameters/changeMinCalls"
         - $ref: "#/components/parameters/changeDryRun"
         - $ref: "#/components/parameters/changePrefer"
+        - $ref: "#/components/parameters/changeIfVersion"
         - $ref: "#/components/parameters/ifMatch"
         - $ref: "#/components/parameters/attemptId"
       responses:
@@ -2904,8 +2910,13 @@ components:
     changeDryRun:
       name: dryRun
       in: query
-      description: Only says what readers would get, and changes nothing.
+      description: Changes nothing, and says what readers would get. Unless `force` is set, the response waits for the running readers to check the value, and is a 422 if one refuses it.
       schema: { type: boolean }
+    changeIfVersion:
+      name: ifVersion
+      in: query
+      description: The write gets 412 unless the layer is at this version, or with 0 does not exist, and has no change under way.
+      schema: { type: integer, minimum: 0, maximum: 9007199254740991 }
     changePrefer:
       name: Prefer
       in: header
@@ -4272,6 +4283,10 @@ components:
       maxLength: 512
       pattern: '^[^/@\s]+(/[^/@\s]+)*$'
     ConfigVersionNumber: { type: integer, minimum: 1, maximum: 9007199254740991 }
+    ConfigSide:
+      type: string
+      description: The number of a version, or `NAMESPACE` or `NAMESPACE/LANE` for the merged value there. A namespace of only digits is written as `2024/`.
+      pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,63}(/([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)?)?$"
     ConfigTag:
       type: string
       description: Identifies a value that a reader was given. It is opaque.
@@ -4327,7 +4342,7 @@ components:
           description: The login that made it.
         applied:
           type: boolean
-          description: Whether an `apply` has written the layer, so that `prune` may delete it. Only a list of configurations says so.
+          description: Whether an `apply` has written the layer. Only a list of configurations says so.
     ConfigFields:
       type: object
       description: The paths of the fields that a change touches, such as `limits.rate`.
@@ -4420,15 +4435,15 @@ components:
           description: The later value as JSON text, unless it is hidden.
     ConfigDiff:
       type: object
-      description: The differences between two versions of a layer.
+      description: The differences between two versions of a layer, or between the merged values of two namespaces.
       required: [from, to, differences]
       properties:
         from:
           type: integer
-          description: The earlier version, or 0 if there is none.
+          description: The earlier version, or that of the first namespace's own layer. It is 0 if there is none.
         to:
           type: integer
-          description: The later version.
+          description: The later version, or that of the second namespace's own layer. It is 0 if there is none.
         hidden:
           type: boolean
           description: The values are left out, because the client may not read this secret.
@@ -4664,9 +4679,41 @@ components:
           type: array
           items: { type: string }
           description: The first 10 of those fields. They are left out for a secret, and for a layer that the client may not read.
+    ConfigDrift:
+      type: object
+      description: A layer in which the registry differs from the files of an `apply`.
+      required: [name, ns, version, cause]
+      properties:
+        name:
+          type: string
+          description: The configuration's name.
+        ns:
+          type: string
+          description: The layer's namespace.
+        lane:
+          type: string
+          description: The layer's lane, if it has one.
+        version:
+          type: integer
+          description: The layer's latest version.
+        cause:
+          type: string
+          enum: [edited, foreign, unfiled, unclaimed]
+          description: >-
+            A layer with a file was `edited` by hand, or is `foreign` if another owner wrote it. A layer without a file is `unfiled`
+            if it was written by hand, and `unclaimed` if it comes from an `apply` that may or may not have been this owner's.
+        by:
+          type: string
+          description: The login that made that version.
+        for:
+          type: string
+          description: For whom that login acted.
+        owner:
+          type: string
+          description: The owner that has applied the layer last, if it was named.
     ConfigRolloutState:
       type: string
-      description: How far a change has come. `unchanged` means that there was nothing to change, and `planned` is a dry run.
+      description: How far a change has come. `unchanged` means that there was nothing to change, and `planned` is a dry run that no reader has refused.
       enum: [offered, trial, promoted, refused, rolled-back, replaced, unchanged, planned]
     ConfigRollout:
       type: object
@@ -4682,6 +4729,13 @@ components:
         done:
           type: boolean
           description: There is nothing more to wait for.
+        dryRun:
+          type: boolean
+          description: It is a dry run, so it has made no version.
+        drift:
+          type: array
+          items: { $ref: "#/components/schemas/ConfigDrift" }
+          description: The layers that differ from the files of an `apply`, and that it has left alone. Only the response to that request has them.
         reason:
           type: string
           description: What it waits for, or why it has ended.
@@ -4852,6 +4906,9 @@ components:
           type: string
           maxLength: 1024
           description: The file's path, for messages. By default they name the layer.
+        overwrite:
+          type: boolean
+          description: Works like the request's `overwrite`, for this file. By default the request decides.
     ConfigApply:
       type: object
       description: Many layers that are written as one change.
@@ -4862,12 +4919,29 @@ components:
           type: array
           items: { $ref: "#/components/schemas/ConfigFile" }
           description: The layers.
+        owner:
+          type: string
+          minLength: 1
+          maxLength: 1024
+          description: >-
+            Names the folder of which `files` are all the files, such as `github.com/acme/shop/config`. The layers that this owner
+            has written and that `files` lacks are deleted. By default the files belong to no folder.
+        names:
+          type: array
+          maxItems: 1000
+          items: { type: string, maxLength: 512 }
+          description: Only layers with these names are deleted, or reported, for lack of a file. A star at the end stands for any rest. By default all names count.
+        namespaces:
+          type: array
+          maxItems: 1000
+          items: { $ref: "#/components/schemas/Namespace" }
+          description: The same for namespaces. By default all count in a request for the default namespace, and otherwise the request's and those of `files`.
         prune:
           type: boolean
-          description: Deletes the layers that an earlier apply wrote and that `files` lacks, in the namespaces of `files`. By default nothing is deleted.
+          description: Without `owner`, deletes the layers that requests without one wrote and that `files` lacks, in the namespaces of `files`. By default they stay.
         overwrite:
           type: boolean
-          description: Also replaces layers that were edited by hand since the last apply. By default those get 409.
+          description: Also replaces layers that were edited by hand, or that another owner wrote. By default those are left alone.
     ConfigMistake:
       type: object
       description: A mistake in the text of a layer.

@@ -1,5 +1,5 @@
 import { onAbort } from '@muster/base';
-import type { ConfigApply, ConfigLayer, ConfigRollout, ConfigRolloutPatch } from '@muster/contract';
+import type { ConfigLayer, ConfigRollout, ConfigRolloutPatch } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { type Registry, Session } from '@muster/registry';
 import { Harm } from './harm/harm.ts';
@@ -10,16 +10,19 @@ import { Following } from './readers/following.ts';
 import { Readers } from './readers/readers.ts';
 import { RegisteredInstances } from './readers/registered.ts';
 import { TableSource } from './readers/table-source.ts';
+import { DryRuns } from './rollouts/dry-runs.ts';
 import { type RolloutQuery, RolloutRequests, type WaitOptions } from './rollouts/requests.ts';
 import { ReturningReaders } from './rollouts/returning.ts';
 import { Rollouts } from './rollouts/rollouts.ts';
 import { ConfigAccess } from './store/access.ts';
+import type { ApplyRequest } from './store/apply.ts';
 import { type CommandHost, ConfigCommands, type LayerText, type WriteOptions } from './store/commands.ts';
 import { findHiding } from './store/hiding.ts';
 import { requireValid } from './store/history.ts';
 import type { LayerId, Selection } from './store/layer-id.ts';
 import { maintain } from './store/maintenance.ts';
 import { MergedValues } from './store/merged-values.ts';
+import { diffNamespaces } from './store/namespace-diff.ts';
 import { OwnStore, REMEDY } from './store/own-store.ts';
 import type { StoreParts } from './store/parts.ts';
 import { ConfigQueries, type ListQuery } from './store/queries.ts';
@@ -118,7 +121,8 @@ export class Configs {
         findHiding(this.#parts, layers, readers, { isUrgent: progress.plan.isKillSwitch === true }),
       onDone: (state) => this.outcomes.set(state, (this.outcomes.get(state) ?? 0) + 1),
     });
-    this.#requests = new RolloutRequests(this.#parts, this.#rollouts, identify);
+    const dryRuns = new DryRuns(this.#parts, this.readers);
+    this.#requests = new RolloutRequests(this.#parts, this.#rollouts, dryRuns, identify);
   }
 
   /** Follows the store until the signal fires, and advances the changes while this server `isElected`. */
@@ -178,6 +182,11 @@ export class Configs {
     return this.#queries.diff(id, versions, call);
   }
 
+  /** Compares the merged values that two layers of one name give their readers. */
+  diffNamespaces(from: LayerId, to: LayerId, call: CallOptions) {
+    return diffNamespaces(this.#parts, from, to, call);
+  }
+
   /** Tells which layer each value of a selection comes from. */
   listOrigins(selection: Selection, call: CallOptions) {
     return this.#queries.listOrigins(selection, call);
@@ -193,9 +202,11 @@ export class Configs {
     return this.#requests.conclude(await this.#commands.set(layer, options, call), options, call);
   }
 
-  /** Writes many layers as one change. Rejects with CONFLICT, which has `layers`, if that would undo edits by hand. */
-  async apply(request: ConfigApply, options: ChangeOptions, call: CallOptions) {
-    return this.#requests.conclude(await this.#commands.apply(request, options, call), options, call);
+  /** Writes many layers as one change. Its `drift` has the layers that it leaves alone although they differ from the files. */
+  async apply(request: ApplyRequest, options: ChangeOptions, call: CallOptions): Promise<ConfigRollout> {
+    const { drift, ...written } = await this.#commands.apply(request, options, call);
+    const rollout = await this.#requests.conclude(written, options, call);
+    return drift.length > 0 ? { ...rollout, drift: [...drift] } : rollout;
   }
 
   /** Deletes a layer, and keeps its history. */

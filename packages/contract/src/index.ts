@@ -97,6 +97,7 @@ export {
   toConfigSecretKey,
 } from './config-keys.ts';
 export {
+  describeDrift,
   describeHiding,
   describeRolloutFailure,
   isHiddenKillSwitch,

@@ -65,6 +65,7 @@ export type ConfigReaderList = Schemas['ConfigReaderList'];
 export type ConfigChangedLayer = Schemas['ConfigChangedLayer'];
 export type ConfigServiceTrial = Schemas['ConfigServiceTrial'];
 export type ConfigHiding = Schemas['ConfigHiding'];
+export type ConfigDrift = Schemas['ConfigDrift'];
 export type ConfigEffect = Schemas['ConfigEffect'];
 export type ConfigRolloutState = Schemas['ConfigRolloutState'];
 export type ConfigRollout = Schemas['ConfigRollout'];

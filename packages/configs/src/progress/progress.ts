@@ -78,6 +78,9 @@ export type Progress = {
   readonly outcome?: Summary;
 };
 
+/** A dry run is an offer that never goes further. */
+export const DRY_RUN_PROGRESS: Progress = { state: 'offered', plan: { steps: [], every: 0 }, changedAtMs: 0, step: 0, trial: [] };
+
 export const isOpen = ({ state }: Progress) => state === 'offered' || state === 'trial';
 
 /** Shortens a reader's id for the record. */

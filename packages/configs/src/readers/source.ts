@@ -32,7 +32,7 @@ export type MergedValue = {
   readonly reason?: string | undefined;
 };
 
-/** A change that is offered or on trial. */
+/** A change that is offered or on trial, or a dry run. */
 export type OpenChange = {
   readonly id: string;
   /** It rises with each change. */
@@ -48,7 +48,7 @@ export interface ConfigSource {
   reach(revision: number): Promise<void>;
   /** Merges the layers as they are at the time of the call, or as they would be if the change were promoted. */
   merge(selection: Selection, changeId?: string): Promise<MergedValue>;
-  /** Lists the open changes of a selection's layers. */
+  /** Lists the open changes and the dry runs of a selection's layers, in the order of their turns. */
   listOpenChanges(selection: Selection): OpenChange[];
   /** Calls the listener after revisions that have moved a layer of the selection, or a change of one. Returns the function that stops it. */
   subscribe(selection: Selection, listener: () => void): () => void;

@@ -1,7 +1,7 @@
 /** Shows the store's table to the readers. */
 import { sleep } from '@muster/base';
-import { toConfigLayerKey, toConfigSecretKey } from '@muster/contract';
-import { isOpen } from '../progress/progress.ts';
+import { KvError, toConfigLayerKey, toConfigSecretKey } from '@muster/contract';
+import { compareTurns, isOpen } from '../progress/progress.ts';
 import {
   describeLayer,
   getScope,
@@ -48,15 +48,26 @@ export class TableSource implements ConfigSource {
   }
 
   async merge(selection: Selection, changeId?: string): Promise<MergedValue> {
-    const { table, values } = this.#parts;
-    const change = changeId === undefined ? undefined : table.getChange(changeId);
+    const { table } = this.#parts;
+    const change = changeId === undefined ? undefined : (table.getChange(changeId) ?? table.records.dryRuns.get(changeId));
     const stamps = listLayers(selection).map((id) =>
       toStamp((change && findCandidate(change, id)) ?? table.getPromoted(id)),
     );
     const reason = this.#explainInvalid(selection);
 
-    const value = await values.merge(table.select(selection, change), selection.format);
+    const value = await this.#mergeVersions(table.select(selection, change), selection);
     return { ...describeValue(selection, value, stamps), reason };
+  }
+
+  async #mergeVersions(versions: readonly Version[], { format }: Selection): Promise<Value> {
+    const { table, values } = this.#parts;
+    try {
+      return await values.merge(versions, format);
+    } catch (error) {
+      // The subscribers hear of the write that has dropped the text, such as the end of a dry run, before they hear of this failure.
+      if (KvError.from(error).code === 'READ_OVERTAKEN') await table.sync();
+      throw error;
+    }
   }
 
   /** Describes a value that was merged a moment ago. */
@@ -73,8 +84,14 @@ export class TableSource implements ConfigSource {
   }
 
   listOpenChanges(selection: Selection): OpenChange[] {
-    const changes = listLayers(selection).flatMap((id) => this.#parts.table.findOpen(id) ?? []);
-    return [...new Set(changes)].filter(({ progress }) => isOpen(progress));
+    const { table } = this.#parts;
+    const ids = listLayers(selection);
+    const changes = new Set(ids.flatMap((id) => table.findOpen(id) ?? []));
+    const open = [...changes].filter(({ progress }) => isOpen(progress));
+
+    // The newest dry run goes first, because an older one may be that of a server which has failed.
+    const dryRuns = [...table.records.dryRuns.values()].filter((run) => ids.some((id) => findCandidate(run, id)));
+    return [...open.sort(compareTurns), ...dryRuns.sort((a, b) => b.order - a.order)];
   }
 
   subscribe(selection: Selection, listener: () => void): () => void {

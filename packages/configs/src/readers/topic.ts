@@ -1,7 +1,6 @@
 /** One selection with all its subscriptions at this server. It is merged once for all of them. */
 import { type Clock, setRecent } from '@muster/base';
 import { KvError } from '@muster/contract';
-import { compareTurns } from '../progress/progress.ts';
 import { listLayers, type Selection, toLayerKey } from '../store/layer-id.ts';
 import type { View } from './duty.ts';
 import type { ConfigSource, MergedValue, OpenChange } from './source.ts';
@@ -88,7 +87,7 @@ export class Topic {
     const { selection } = this;
     const source = this.#source;
     const { revision } = source;
-    const changes = source.listOpenChanges(selection).sort(compareTurns);
+    const changes = source.listOpenChanges(selection);
     const merges = [source.merge(selection), ...changes.map(({ id }) => source.merge(selection, id))];
     const [promoted, ...proposed] = (await Promise.all(merges)) as [MergedValue, ...MergedValue[]];
 

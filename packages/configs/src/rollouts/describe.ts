@@ -31,10 +31,10 @@ export function describeChange(change: Change, summary: Summary): ConfigRollout 
   };
 }
 
-/** Describes a dry run, which asks no reader. */
+/** Describes a dry run, without the readers' answers. */
 export function describePlan(proposal: Proposal, effects: Effects): ConfigRollout {
   const nobody = { readers: countReaders([]), attention: [] };
-  return { ...describeProposal(proposal), state: 'planned', done: true, ...nobody, ...effects };
+  return { ...describeProposal(proposal), state: 'planned', dryRun: true, done: true, ...nobody, ...effects };
 }
 
 /** Describes a write that has left the layers as they were. */

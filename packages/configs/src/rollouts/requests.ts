@@ -9,6 +9,7 @@ import type { StoreParts } from '../store/parts.ts';
 import type { Change } from '../store/records.ts';
 import { findCandidate } from '../store/table.ts';
 import { describePlan, describeUnchanged } from './describe.ts';
+import type { DryRuns } from './dry-runs.ts';
 import { describeEndByHand } from './reasons.ts';
 import type { Patience, Rollouts } from './rollouts.ts';
 
@@ -29,11 +30,13 @@ const DEFAULT_WAIT: NonNullable<WaitOptions['wait']> = { until: 'decided', ms: 3
 export class RolloutRequests {
   readonly #parts: StoreParts;
   readonly #rollouts: Rollouts;
+  readonly #dryRuns: DryRuns;
   readonly #identify: CommandHost['identify'];
 
-  constructor(parts: StoreParts, rollouts: Rollouts, identify: CommandHost['identify']) {
+  constructor(parts: StoreParts, rollouts: Rollouts, dryRuns: DryRuns, identify: CommandHost['identify']) {
     this.#parts = parts;
     this.#rollouts = rollouts;
+    this.#dryRuns = dryRuns;
     this.#identify = identify;
   }
 
@@ -43,7 +46,7 @@ export class RolloutRequests {
     options: WriteOptions & WaitOptions,
     call: CallOptions,
   ): Promise<ConfigRollout> {
-    if (written.kind === 'planned') return describePlan(written.proposal, written.effects);
+    if (written.kind === 'planned') return this.#concludeDryRun(written, options, call);
     if (written.kind === 'offered') return this.#follow(written.change, options);
 
     // The client cannot ask later about a change that does not exist, so even one that wants no wait gets the readers' answers.
@@ -63,6 +66,16 @@ export class RolloutRequests {
     const running = census.readers.filter((reader) => !hasLeft(reader));
     const hidden = await findHidingOfRepetition(this.#parts, written.layers, running);
     return { ...rollout, now: true, ...(hidden.length > 0 && { hidden }) };
+  }
+
+  /** With `force` no answer would matter, so nobody is asked. */
+  async #concludeDryRun(
+    { draft, effects }: Extract<Written, { kind: 'planned' }>,
+    { force, wait }: WriteOptions & WaitOptions,
+    call: CallOptions,
+  ): Promise<ConfigRollout> {
+    const plan = describePlan(draft.proposal, effects);
+    return force ? plan : { ...plan, ...(await this.#dryRuns.ask(draft, call, wait?.signal)) };
   }
 
   /** Names the hidden fields only for the higher layers that the client may read. */

@@ -1,22 +1,22 @@
 /** Writes the changes that clients ask for. A change begins as an offer, and its rollout decides the rest. */
-import { type ConfigApply, type ConfigFormat, KvError } from '@muster/contract';
+import { type ConfigDrift, type ConfigFormat, KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { type PlanOptions, startProgress } from '../progress/plan.ts';
+import { type ApplyPlan, ApplyPlanner, type ApplyRequest, planClaims } from './apply.ts';
 import { Drafter, type Intent } from './drafts.ts';
 import {
   type Edit,
   findRollbackTarget,
   getLayerOfFile,
-  listAppliedEdits,
   loadContent,
   parseFiles,
-  refuseEditsByHand,
 } from './edits.ts';
 import { type Effects, listEffects } from './effects.ts';
 import { noSuchLayer, readHistory } from './history.ts';
 import { describeLayer, type LayerId, toLayerId, toLayerKey } from './layer-id.ts';
+import { cut } from './own-store.ts';
 import type { PlainKeys, StoreParts } from './parts.ts';
-import { type Change, type Proposal, signVersions, type Version } from './records.ts';
+import { type Change, signVersions, type Version } from './records.ts';
 import type { Draft } from './writer.ts';
 
 /** The options of every write. */
@@ -24,6 +24,7 @@ export type WriteOptions = PlanOptions & {
   readonly note?: string | undefined;
   /** For whom the login acts. */
   readonly for?: string | undefined;
+  /** The readers are asked, and no version is made. */
   readonly dryRun?: boolean | undefined;
   /** The write of one layer fails unless this accepts its current version. That has no hashes if the client may not read its value. */
   readonly precondition?: ((current: Version | undefined) => boolean) | undefined;
@@ -38,7 +39,7 @@ export type LayerText = LayerId & {
 /** What a write has led to. */
 export type Written =
   | { readonly kind: 'offered'; readonly change: Change }
-  | { readonly kind: 'planned'; readonly proposal: Proposal; readonly effects: Effects }
+  | { readonly kind: 'planned'; readonly draft: Draft; readonly effects: Effects }
   /** `layers` are the current versions of the layers that were named. */
   | { readonly kind: 'unchanged'; readonly layers: readonly Version[] };
 
@@ -47,13 +48,15 @@ export type CommandHost = Pick<Intent, 'findAhead'> & {
   readonly identify: (call: CallOptions) => Promise<string | undefined>;
 };
 
-type Request = Pick<Intent, 'listEdits' | 'check'> & {
+type Request = Pick<Intent, 'listEdits' | 'owner'> & {
   readonly action: string;
   readonly ids: readonly LayerId[];
 };
 
 /** A line of the log names this many layers. */
 const LOGGED_MAX = 20;
+/** This many heads fit into one transaction. */
+const CLAIMED_AT_ONCE = 100;
 
 export class ConfigCommands {
   readonly #parts: StoreParts;
@@ -78,16 +81,42 @@ export class ConfigCommands {
     return this.#write({ action: 'set', ids: [id], listEdits: () => edits }, options, call);
   }
 
-  async apply(request: ConfigApply, options: WriteOptions, call: CallOptions): Promise<Written> {
+  /** Leaves the layers alone that somebody else has written, and lists them as `drift`. */
+  async apply(request: ApplyRequest, options: WriteOptions, call: CallOptions): Promise<Written & Pick<ApplyPlan, 'drift'>> {
     const { table, access, worker } = this.#parts;
+    const { owner } = request;
     const ids = request.files.map(getLayerOfFile);
     await (ids.length === 0 ? access.checkLogin(call) : access.checkPublish(ids, call));
     const files = await parseFiles(request.files, worker, call);
 
-    const check: Intent['check'] = (edits, isHidden) =>
-      request.overwrite || refuseEditsByHand(table, edits, isHidden);
-    const listEdits = () => listAppliedEdits(table, files, request);
-    return this.#write({ action: 'apply', ids, listEdits, check }, options, call);
+    const planner = new ApplyPlanner(table, request, files);
+    let plan: ApplyPlan = { edits: [], drift: [] };
+    const listEdits = async (): Promise<readonly Edit[]> => {
+      plan = await planner.plan((id) => access.mayReadSecret(id, call));
+      return plan.edits;
+    };
+    const written = await this.#write({ action: 'apply', ids, owner, listEdits }, options, call);
+
+    if (owner !== undefined && !options.dryRun) await this.#claim(plan, owner);
+    return { ...written, drift: await this.#filterVisible(plan.drift, ids, call) };
+  }
+
+  /** An unclaimed layer is found by the former owner of the others, so they keep it until that layer is dealt with. */
+  async #claim({ edits, drift }: ApplyPlan, owner: string): Promise<void> {
+    const { table, writer } = this.#parts;
+    if (drift.some(({ cause }) => cause === 'unclaimed')) return;
+
+    const unclaimed = edits.filter((edit) => planClaims(table, [edit], owner).length > 0);
+    for (const some of cut(unclaimed, CLAIMED_AT_ONCE)) await writer.amend(async () => planClaims(table, some, owner));
+  }
+
+  /** A client learns of the layers that it has named itself, and of those that it may read. */
+  async #filterVisible(drift: readonly ConfigDrift[], named: readonly LayerId[], call: CallOptions): Promise<ConfigDrift[]> {
+    if (drift.length === 0) return [];
+
+    const readable = await this.#parts.access.filterReadable(drift, call);
+    const keys = new Set([...named, ...readable].map(toLayerKey));
+    return drift.filter((layer) => keys.has(toLayerKey(layer)));
   }
 
   async delete(id: LayerId, options: WriteOptions, call: CallOptions): Promise<Written> {
@@ -101,7 +130,7 @@ export class ConfigCommands {
     return this.#write({ action: 'delete', ids: [id], listEdits }, options, call);
   }
 
-  /** Writes an earlier version again: by default the promoted one before the current one. */
+  /** Writes an earlier version again: by default the promoted one before the current one, or none for a layer's first. */
   async rollback(
     id: LayerId,
     number: number | undefined,
@@ -118,6 +147,8 @@ export class ConfigCommands {
         table.getPromoted(id),
         number,
       );
+      if (!restores) return [toLayerId(id)];
+
       return [
         { ...toLayerId(id), content: await loadContent(texts, restores), secret: restores.secret, restores },
       ];
@@ -133,12 +164,12 @@ export class ConfigCommands {
 
     const check: Intent['check'] = (edits, isHidden) => {
       for (const edit of edits) this.#checkPrecondition(edit, options, isHidden(edit));
-      request.check?.(edits, isHidden);
     };
     const said = {
       by,
       for: (options.for !== by && options.for) || undefined,
       note: options.note || undefined,
+      owner: request.owner,
     };
     const intent = {
       ...said,
@@ -154,7 +185,7 @@ export class ConfigCommands {
     if (draft)
       return {
         kind: 'planned',
-        proposal: signVersions(draft.proposal),
+        draft: { ...draft, proposal: signVersions(draft.proposal) },
         effects: await listEffects(this.#parts, draft, call),
       };
     if (!options.dryRun) await writer.propose(async () => (draft = await drafter.draft()));

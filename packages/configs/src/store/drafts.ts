@@ -140,7 +140,7 @@ export class Drafter {
 
   async #build(edits: readonly Edit[], replaced: readonly Change[]): Promise<Draft> {
     const { store } = this.#parts;
-    const { by, for: actsFor, note, progress } = this.#intent;
+    const { by, for: actsFor, note, owner, progress } = this.#intent;
     const id = createChangeId(store.session.context.prng);
     const layers: Version[] = [];
     const charsMax = FIELDS_CHARS_MAX / Math.max(edits.length, 100);
@@ -152,7 +152,7 @@ export class Drafter {
 
     const startedAt = new Date(store.clock.wallMs()).toISOString();
     const replaces = replaced.length > 0 ? replaced.map((change) => change.id) : undefined;
-    const proposal = { id, startedAt, by, for: actsFor, note, replaces, layers };
+    const proposal = { id, startedAt, by, for: actsFor, note, owner, replaces, layers };
     const contents = edits.flatMap(({ content }, at) => (content ? [[`${id}/${at}`, content] as const] : []));
     return { proposal, texts: new Map(contents), progress, replaced };
   }

@@ -1,6 +1,5 @@
-/** Decides what `set`, `apply`, `delete` and `rollback` do to layers. */
+/** Turns the texts and versions that a client names into edits of layers. */
 import {
-  type ConfigApply,
   type ConfigFile,
   type ConfigFormat,
   DEFAULT_NAMESPACE,
@@ -13,9 +12,8 @@ import type { CallOptions } from '@muster/kv';
 import { ConfigMistake } from '../values/mistake.ts';
 import type { ConfigWorker } from '../worker/config-worker.ts';
 import { getVersion, noSuchLayer, omitUndefined, requireValid } from './history.ts';
-import { describeLayer, getScope, type LayerId, toLayerId, toLayerKey } from './layer-id.ts';
+import { describeLayer, type LayerId, toLayerId, toLayerKey } from './layer-id.ts';
 import type { Version } from './records.ts';
-import { type ConfigTable, findCandidate } from './table.ts';
 import type { Text, Texts } from './texts.ts';
 
 /** A text that has a value. */
@@ -37,7 +35,7 @@ export type Edit = LayerId & {
   readonly applied?: true | undefined;
 };
 
-/** A message names this many mistakes or layers, and counts the rest. */
+/** A message names this many mistakes, and counts the rest. */
 const NAMED_MAX = 10;
 
 export const getLayerOfFile = ({ name, ns = DEFAULT_NAMESPACE, lane }: ConfigFile): LayerId =>
@@ -110,54 +108,25 @@ export async function loadContent(texts: Texts, version: Version): Promise<Conte
     : undefined;
 }
 
-/** Returns the edits of an `apply`, with the deletions of `prune`. */
-export function listAppliedEdits(table: ConfigTable, files: readonly Edit[], { prune }: ConfigApply): Edit[] {
-  const keys = new Set(files.map(toLayerKey));
-  const scopes = new Set(files.map(getScope));
-  const isLeftOver = (id: LayerId) =>
-    scopes.has(getScope(id)) && !keys.has(toLayerKey(id)) && table.getHead(id)?.applied !== undefined;
-  const pruned = prune
-    ? table.listNames().flatMap((name) => table.listVersions(name).filter(isLeftOver))
-    : [];
-  return [...files, ...pruned.map(toLayerId)].map((edit) => ({ ...edit, applied: true }));
-}
-
-/** Throws CONFLICT if an `apply` would undo what somebody has written in another way. `isHidden` layers give no hint of their values. */
-export function refuseEditsByHand(
-  table: ConfigTable,
-  edits: readonly Edit[],
-  isHidden: (id: LayerId) => boolean,
-): void {
-  const layers = edits.flatMap((edit) => {
-    const open = table.findOpen(edit);
-    const candidate = open && findCandidate(open, edit);
-    const latest = candidate ?? table.getPromoted(edit);
-    const isByHand = !latest?.applied && latest?.sourceHash !== table.getHead(edit)?.applied;
-    const isEqual = !isHidden(edit) && latest?.hash === edit.content?.hash;
-    return latest && isByHand && !isEqual
-      ? [{ ...toLayerId(edit), version: latest.version, by: latest.by }]
-      : [];
-  });
-  if (layers.length === 0) return;
-
-  const describe = (layer: (typeof layers)[number]) =>
-    `${describeLayer(layer)}, version ${layer.version}${layer.by === undefined ? '' : ` by ${layer.by}`}`;
-  const detail = `these were not written by the last apply: ${listSome(layers.map(describe), '; ')}. Copy them into your files, or apply with overwrite`;
-  throw new KvError('CONFLICT', { detail, extra: { layers: layers.map(({ by: _, ...layer }) => layer) } });
-}
-
-/** Chooses the version that a rollback returns to. Throws NOT_FOUND. */
+/** Chooses the version that a rollback returns to, or `undefined` if it undoes the layer's creation. Throws NOT_FOUND. */
 export function findRollbackTarget(
   history: readonly Version[],
   id: LayerId,
   current: Version | undefined,
   number?: number,
-): Version {
+): Version | undefined {
   if (number !== undefined) return requireValid(getVersion(history, id, number));
   if (!current) throw noSuchLayer(id);
+  if (isCreation(history, current)) return undefined;
 
   const target = history.find(({ version }) => version === current.fallback);
   if (target) return target;
   const detail = `${describeLayer(id)} has no earlier version to return to from version ${current.version}`;
   throw new KvError('NOT_FOUND', { detail });
+}
+
+/** A rollback is no creation, so one rollback too many deletes nothing. */
+function isCreation(history: readonly Version[], { before, deleted, restores }: Version): boolean {
+  if (deleted || restores !== undefined) return false;
+  return before === undefined || history.some((earlier) => earlier.version === before && earlier.deleted);
 }

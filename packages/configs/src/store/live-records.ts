@@ -1,11 +1,12 @@
 /** The decoded keys under `LIVE_PREFIX`, and what follows from them. It knows no store and no clock. */
 import { utf8Text } from '@muster/base';
 import type { KeyValue } from '@muster/kv';
-import { isOpen, type Progress } from '../progress/progress.ts';
+import { DRY_RUN_PROGRESS, isOpen, type Progress } from '../progress/progress.ts';
 import { applyFuses } from './fuses.ts';
 import { getScope, type LayerId, toLayerKey } from './layer-id.ts';
 import {
   type Change,
+  type DryRun,
   decodeRecord,
   endVersions,
   type Head,
@@ -50,6 +51,8 @@ export class LiveRecords {
   readonly pending = new Map<string, Change>();
   /** The ids of changes whose texts are being written. */
   readonly staging = new Set<string>();
+  /** The dry runs that readers are checking, by their ids. */
+  readonly dryRuns = new Map<string, DryRun>();
   /** The changes whose records have yet to follow their fuses. */
   readonly outdated = new Map<string, Change>();
   /** The fuses that exist, each as `ID/FUSE`. */
@@ -75,8 +78,7 @@ export class LiveRecords {
     else if (kind === 'changes') this.#takeProposal(id, stored);
     else if (kind === 'progress') this.#takeProgress(id, stored);
     else if (kind === 'fuses') this.#takeFuse(id, record !== undefined);
-    else if (kind === 'staging' && record) this.staging.add(id);
-    else if (kind === 'staging') this.staging.delete(id);
+    else if (kind === 'staging') this.#takeStaging(id, stored);
   }
 
   /** Call this after the last key of a revision. */
@@ -128,6 +130,18 @@ export class LiveRecords {
     this.#touched.changes.add(id);
     if (stored?.record.plan) this.#progress.set(id, stored);
     else this.#progress.delete(id);
+  }
+
+  #takeStaging(id: string, stored: Stored<Partial<Pick<DryRun, 'layers'>>> | undefined): void {
+    if (stored) this.staging.add(id);
+    else this.staging.delete(id);
+
+    const layers = Array.isArray(stored?.record.layers) ? stored.record.layers : undefined;
+    // No layer has the empty state, so the readers of these are told.
+    for (const version of layers ?? this.dryRuns.get(id)?.layers ?? []) this.#touched.layers.set(toLayerKey(version), '');
+
+    if (stored && layers) this.dryRuns.set(id, { id, layers, progress: DRY_RUN_PROGRESS, order: stored.revision });
+    else this.dryRuns.delete(id);
   }
 
   #takeFuse(path: string, exists: boolean): void {

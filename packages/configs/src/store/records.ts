@@ -20,6 +20,8 @@ export type Authorship = {
   /** For whom the login says that it acts. */
   readonly for?: string | undefined;
   readonly note?: string | undefined;
+  /** The folder that an `apply` has named. */
+  readonly owner?: string | undefined;
 };
 
 /** One version of a layer, without its text. */
@@ -80,6 +82,8 @@ export type Head = LayerId & {
   readonly kept: { readonly count: number; readonly bytes: number };
   /** The `sourceHash` of what `apply` wrote last. */
   readonly applied?: string | undefined;
+  /** The folder from which that text was applied last, if it was named. */
+  readonly owner?: string | undefined;
   /** The `modRevision` that `config/NAME` had after the last write that is accounted for, or 0 if the key was absent. */
   readonly keyRevision: number;
   /** The writes of `config/NAME` up to this revision are accounted for. */
@@ -116,6 +120,9 @@ export type Change = Proposal & {
   /** The revision that began the change. */
   readonly order: number;
 };
+
+/** Versions that readers are to check, and that are never made. They are the value of their texts' key under `staging`. */
+export type DryRun = Pick<Change, 'id' | 'layers' | 'progress' | 'order'>;
 
 /** How a change has ended. */
 export type Outcome = {
@@ -175,9 +182,9 @@ export function decodeRecord<T>(value: Uint8Array): T | undefined {
 
 /** A change's author is stored once, and each of its versions gets it here. */
 export function signVersions(proposal: Proposal): Proposal {
-  const { by, for: actsFor, note, startedAt: at } = proposal;
+  const { by, for: actsFor, note, owner, startedAt: at } = proposal;
   const sign = (version: Version) =>
-    version.revision === undefined ? { ...version, by, for: actsFor, note, at } : version;
+    version.revision === undefined ? { ...version, by, for: actsFor, note, owner, at } : version;
   return { ...proposal, layers: proposal.layers.map(sign) };
 }
 

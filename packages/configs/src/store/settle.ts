@@ -153,7 +153,7 @@ function advanceHead(head: Head, ended: Version): Head {
   if (ended.state === 'invalid') return { ...next, invalid: { version, sourceHash, reason } };
   if (!isPromoted(ended)) return next;
 
-  return { ...next, current, applied: ended.applied ? sourceHash : head.applied, invalid: undefined };
+  return { ...next, current, ...(ended.applied && { applied: sourceHash, owner: ended.owner }), invalid: undefined };
 }
 
 /** Chooses the versions that a history has no room for. `all` has the oldest first. */

@@ -147,11 +147,21 @@ export class ConfigWriter {
     if (this.#parts.table.records.marker?.unsettled.length) await this.#write(async () => undefined);
   }
 
+  /** Lets the readers at all servers check a draft. If `endDryRun` never follows, it is discarded like any staged texts. */
+  async beginDryRun(draft: Draft): Promise<void> {
+    const { id, layers } = draft.proposal;
+    const record = requireFit(putRecord(toLiveKey('staging', id), { layers }), draft.proposal);
+    await this.#stage(id, this.#putTexts(draft), new Set());
+    await this.amend(async () => [record]);
+  }
+
+  async endDryRun(id: string): Promise<void> {
+    await this.amend(async () => removeStaged(id));
+  }
+
   /** Deletes the texts of a change that was never written. */
   async discard(id: string): Promise<void> {
-    const key = toLiveKey('staging', id);
-    const ops = [remove({ key }), remove(toSpan(toTextsPrefix(id)))];
-    await this.#parts.store.txn({ ops, compare: [ifPresent(key)] });
+    await this.#parts.store.txn({ ops: removeStaged(id), compare: [ifPresent(toLiveKey('staging', id))] });
   }
 
   #write(plan: () => Promise<Write | undefined>): Promise<boolean> {
@@ -352,13 +362,21 @@ function guardPromotion({ change, progress }: Move): Compare[] {
   return isPromotion && change.hasFuses ? [ifPresent(toFuseKey(change.id, 'open'))] : [];
 }
 
+function removeStaged(id: string): RequestOp[] {
+  return [remove({ key: toLiveKey('staging', id) }), remove(toSpan(toTextsPrefix(id)))];
+}
+
+function requireFit(record: RequestOp, { layers }: Proposal): RequestOp {
+  if (measure(record) <= PROPOSAL_BYTES_MAX) return record;
+
+  const detail = `the ${layers.length} changed layers are too many for one change: apply them in parts`;
+  throw new KvError('PAYLOAD_TOO_LARGE', { detail });
+}
+
 function putProposal({ proposal, progress }: Draft): RequestOp[] {
   const { id } = proposal;
   const record = putRecord(toLiveKey('changes', id), { ...proposal, ...(progress && { hasFuses: true }) });
-  if (measure(record) > PROPOSAL_BYTES_MAX) {
-    const detail = `the ${proposal.layers.length} changed layers are too many for one change: apply them in parts`;
-    throw new KvError('PAYLOAD_TOO_LARGE', { detail });
-  }
+  requireFit(record, proposal);
   return progress ? [record, putRecord(toLiveKey('progress', id), progress), ...putFuses(id)] : [record];
 }
 

@@ -49,7 +49,7 @@ export async function* pollChange(
   first: ConfigRollout,
   { poll, clock, signal, onOutage }: ChangeFollower,
 ): AsyncGenerator<ConfigRollout> {
-  const { id, layers } = first;
+  const { id, layers, drift } = first;
   let rollout = first;
   let ifNoneMatch: string | undefined;
   let awaySinceMs: number | undefined;
@@ -60,7 +60,8 @@ export async function* pollChange(
       const wait = ifNoneMatch === undefined ? undefined : (`${WAIT_MS}ms` as const);
       const request = readRollout(layers[0] as ConfigChangedLayer, { id, ifNoneMatch, wait });
       const { status, body, header } = await poll(request, WAIT_MS);
-      if (status !== 304) rollout = body;
+      // Only the answer to the write has the drift.
+      if (status !== 304) rollout = { ...body, ...(drift && { drift }) };
       ifNoneMatch = header('etag') ?? ifNoneMatch;
       awaySinceMs = undefined;
       yield rollout;
@@ -88,8 +89,8 @@ export function requireSuccess(rollout: ConfigRollout, goal: 'rolled-back' | und
   const exitStatus = toRolloutExitStatus(rollout, goal);
   if (exitStatus === 0) return;
 
-  const refusal =
-    exitStatus === 6 ? { code: 'CONFIG_REFUSED', status: 422 } : { code: 'CONFIG_UNCONFIRMED', status: 409 };
+  const shortfall = rollout.drift ? { code: 'CONFLICT', layers: rollout.drift } : { code: 'CONFIG_UNCONFIRMED' };
+  const refusal = exitStatus === 6 ? { code: 'CONFIG_REFUSED', status: 422 } : { ...shortfall, status: 409 };
   throw MusterError.fromProblem({ ...refusal, detail: describeRolloutFailure(rollout, goal), rollout });
 }
 

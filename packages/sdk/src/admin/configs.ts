@@ -51,7 +51,7 @@ type ChangeOptions = {
   readonly every?: string | undefined;
   /** The number of calls that the trial must see, or the change is rolled back. With 0, even a busy service without metrics holds nothing. Default: none. */
   readonly minCalls?: number | undefined;
-  /** Changes nothing, and says what readers would get. Default: false. */
+  /** Changes nothing, says what readers would get, and asks the running ones unless `force` is set. Default: false. */
   readonly dryRun?: boolean | undefined;
 } & Patience;
 
@@ -64,6 +64,8 @@ type Patience = {
 };
 
 type Conditions = {
+  /** The write is refused with status 412 unless the layer is at this version, or with 0 does not exist. Default: none. */
+  readonly ifVersion?: number | undefined;
   /** The `ETag` of `get` or `source`. The write is refused with status 412 unless that is still current. Default: none. */
   readonly ifMatch?: string | undefined;
   /** With `*`, the write is refused with status 412 if the layer exists. Default: none. */
@@ -81,13 +83,15 @@ type Source = {
 
 /** Adds to a write what all changes have in common. */
 function change(request: ApiRequest, options: ChangeOptions & Conditions): ApiRequest<ConfigRollout> {
-  const { note, by, now, force, steps, every, minCalls, dryRun, wait, ifMatch, ifNoneMatch } = options;
+  const { note, by, now, force, steps, every, minCalls, dryRun } = options;
+  const { wait, ifVersion, ifMatch, ifNoneMatch } = options;
   const waitMs = toWaitMs(wait);
   const prefer = waitMs ? `wait=${Math.ceil(waitMs / 1000)}` : 'respond-async';
   return {
     ...(request as ApiRequest<ConfigRollout>),
-    query: { ...request.query, note, by, now, force, steps: steps?.map(String), every, minCalls, dryRun },
+    query: { ...request.query, note, by, now, force, steps: steps?.map(String), every, minCalls, dryRun, ifVersion },
     headers: { ...toConditions(ifMatch, ifNoneMatch), ...(wait !== 'offer' && { prefer }) },
+    needs: { ifVersion: 'essential', ...request.needs },
     timeout: CONFIG_OFFER_TIMEOUT_MS + waitMs,
     ...(wait === undefined && { outcome: 'follow' }),
     ...(waitMs > 0 && { outcome: 'check' }),
@@ -129,10 +133,14 @@ export const configs = {
     return change({ method: 'PUT', ...locate(layer, '', { format, secret }), body: text }, options);
   },
 
-  /** Writes many layers in one change. */
+  /**
+   * Writes many layers in one change. With an `owner`, it also deletes that owner's layers which have no file. If it has to leave layers
+   * alone that differ from the files, it writes the others, and `send` rejects with `CONFLICT`. `problem.rollout.drift` lists them.
+   */
   apply(body: ConfigApply, options: ChangeOptions & Omit<Layer, 'name'> = {}): ApiRequest<ConfigRollout> {
     const query = { ns: options.ns, lane: options.lane };
-    return change({ method: 'POST', path: '/v1/configs', query, body }, options);
+    const needs = { owner: 'optional', names: 'implied', namespaces: 'implied' } as const;
+    return change({ method: 'POST', path: '/v1/configs', query, body, needs }, options);
   },
 
   /** Deletes one layer. Readers are asked first, as for any change. */
@@ -143,14 +151,14 @@ export const configs = {
   /** Lists the versions of one layer, newest first. */
   history: (layer: Layer): ApiRequest<ConfigHistory> => locate(layer, '/versions'),
 
-  /** Compares two versions of one layer. */
+  /** Compares two versions of one layer, or the merged values of two namespaces, each as `prod` or with a lane `prod/alice`. */
   diff(
     layer: Layer,
     versions: {
-      /** The number of the older version. Default: the one before `to`. */
-      readonly from?: number | undefined;
-      /** The number of the newer version. Default: the latest. */
-      readonly to?: number | undefined;
+      /** The number of the older version, or a namespace. Default: the version before `to`, or the layer's namespace. */
+      readonly from?: number | string | undefined;
+      /** The number of the newer version, or a namespace. Default: the latest version, or the layer's namespace. */
+      readonly to?: number | string | undefined;
     } = {},
   ): ApiRequest<ConfigDiff> {
     return locate(layer, '/diff', versions);
@@ -184,10 +192,10 @@ export const configs = {
     return options.wait === 0 ? request : { ...request, outcome: 'follow' };
   },
 
-  /** Returns to `version`. Without one, it ends a change under way, or else returns to the promoted version before the current one. */
+  /** Returns to `version`. Without one, it ends a change under way, or else undoes the last change, which may be the layer's creation. */
   rollback(
     layer: Layer,
-    options: ChangeOptions & Version & Pick<Conditions, 'ifMatch'> = {},
+    options: ChangeOptions & Version & Pick<Conditions, 'ifMatch' | 'ifVersion'> = {},
   ): ApiRequest<ConfigRollout> {
     return change({ method: 'POST', ...locate(layer, '/rollback', { version: options.version }) }, options);
   },

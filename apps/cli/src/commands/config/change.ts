@@ -1,22 +1,74 @@
-/** What all commands that write do once the server has taken their change. */
+/** What all commands that write have in common: they start a change, follow it, and tell its end. */
 
 import { printable } from '@muster/base';
 import {
   type ConfigChangedLayer,
   type ConfigEffect,
+  type ConfigMistake,
   type ConfigRollout,
   toRolloutExitStatus,
 } from '@muster/contract';
 import { findGoal } from '@muster/sdk/config-change';
-import type { RegistryClient } from '../../client/registry.ts';
+import { findProblem, type RegistryClient } from '../../client/registry.ts';
+import { nameUser } from '../../flags/globals.ts';
 import type { Call } from '../../parser/command.ts';
 import { compareLayers, count, describeScope } from '../../print/config-words.ts';
 import type { View } from '../../print/printer.ts';
-import { Exit } from '../../process/failure.ts';
+import { badArgs, Exit, refuseFile } from '../../process/failure.ts';
+import type { CHANGE_FLAGS, TRIAL_FLAGS } from './flags.ts';
 import { listUnreached, requireSuccess } from './outcome.ts';
 import { followChange } from './progress.ts';
 
 const LAYERS_SHOWN = 20;
+
+/** The answer is to come at once, so that the command can show each step. */
+export async function readChangeOptions(call: Call<typeof CHANGE_FLAGS>) {
+  const { by, note, now, force, 'dry-run': dryRun } = call.flags;
+  const { credentials, cert } = await call.spec();
+  const hasNamelessLogin = credentials ? 'token' in credentials : cert !== '';
+
+  return {
+    by: by || (hasNamelessLogin ? undefined : nameUser(call.globals)),
+    note: note || undefined,
+    now: now || undefined,
+    force: force || undefined,
+    dryRun: dryRun || undefined,
+    wait: 0 as const,
+  };
+}
+
+export async function readTrialOptions(call: Call<typeof TRIAL_FLAGS>) {
+  const { now, every, 'min-calls': minCalls } = call.flags;
+  const steps = call.flags.steps.map(Number);
+  if (steps.some(Number.isNaN))
+    throw badArgs(`--steps ${call.flags.steps}: expected numbers such as 5,25,50`);
+  if (now && (steps.length > 0 || every !== ''))
+    throw badArgs('--now skips the trial, so it takes neither --steps nor --every');
+  if (now && minCalls !== undefined)
+    throw badArgs('--now skips the trial, so it cannot demand calls with --min-calls');
+  if (minCalls !== undefined && minCalls < 0) throw badArgs(`--min-calls ${minCalls}: expected 0 or more`);
+
+  return { ...(await readChangeOptions(call)), steps, every: every || undefined, minCalls };
+}
+
+/** Resolves with the change that a request has begun, also a dry run that was refused. `origin` is what messages call its texts. */
+export async function startChange(
+  response: Promise<{ readonly body: ConfigRollout }>,
+  origin: string,
+): Promise<ConfigRollout> {
+  try {
+    return (await response).body;
+  } catch (error) {
+    const problem = findProblem(error) as { mistakes?: ConfigMistake[]; rollout?: ConfigRollout } | undefined;
+    if (problem?.mistakes) throw refuseFile(origin, problem.mistakes.map(describeMistake));
+    if (problem?.rollout?.dryRun) return problem.rollout;
+    throw error;
+  }
+}
+
+function describeMistake({ file, line, cause }: ConfigMistake): string {
+  return [file, line && `line ${line}`, cause].filter(Boolean).join(': ');
+}
 
 /** Follows the change, prints `toView` of its end, and throws a `Failure` unless all readers have it. */
 export async function finishChange(
@@ -27,9 +79,10 @@ export async function finishChange(
 ): Promise<void> {
   const tell = (lines: readonly string[]) =>
     call.io.err(lines.map((line) => `${printable(line)}\n`).join(''));
-  if (first.state === 'planned') {
+  if (first.dryRun || first.state === 'planned') {
     await printPlan(call, first, toView(first));
-    return tell([...listRemovals(first), 'This was a dry run, so nothing was written.']);
+    tell([...listRemovals(first), ...listIgnored(first), describeDryRun(first)]);
+    return requireSuccess(first);
   }
 
   const goal = findGoal(first);
@@ -39,8 +92,7 @@ export async function finishChange(
 
   const last = await followChange(call, registry, first);
   const status = toRolloutExitStatus(last, goal);
-  if (last.ignored?.length)
-    tell([`Warning: no reader has kept these new fields: ${last.ignored.join(', ')}`]);
+  tell(listIgnored(last));
   if (status === Exit.SUCCESS) tell([...listUnreached(last), ...describeSuccess(last)]);
 
   if (status !== Exit.ROLLED_BACK || call.printer.format === 'json') await call.printer.print(toView(last));
@@ -63,6 +115,15 @@ function listRemovals({ layers }: ConfigRollout): string[] {
   return layers.filter(({ deleted, fields }) => !deleted && fields.removed.some(Boolean)).map(describe);
 }
 
+function listIgnored({ ignored = [] }: ConfigRollout): string[] {
+  return ignored.length > 0 ? [`Warning: no reader has kept these new fields: ${ignored.join(', ')}`] : [];
+}
+
+function describeDryRun({ readers }: ConfigRollout): string {
+  const answers = readers.total > 0 ? `Accepted by ${readers.accepted} of ${count(readers.total, 'reader')}` : 'No reader was asked';
+  return `${answers}. This was a dry run, so nothing has changed.`;
+}
+
 function describeSuccess({ state, readers, evidence, hidden }: ConfigRollout): string[] {
   if (state !== 'promoted') return [];
   return [
@@ -73,7 +134,7 @@ function describeSuccess({ state, readers, evidence, hidden }: ConfigRollout): s
   ];
 }
 
-async function printPlan({ printer }: Call, { effects = [] }: ConfigRollout, view: View): Promise<void> {
+async function printPlan({ printer }: Call, { effects = [], layers }: ConfigRollout, view: View): Promise<void> {
   if (printer.format !== 'simple') return printer.print(view);
 
   const { formatDifferences } = await import('./differences.ts');
@@ -82,7 +143,7 @@ async function printPlan({ printer }: Call, { effects = [] }: ConfigRollout, vie
     ...formatDifferences(effect.differences),
   ];
   const changing = effects.filter(({ differences }) => differences.length > 0).sort(compareLayers);
-  await printer.print({
-    simple: () => (changing.length > 0 ? changing.flatMap(format) : ['No reader would get another value\n']),
-  });
+  const values = changing.length > 0 ? changing.flatMap(format) : ['No reader would get another value\n'];
+  const deletions = layers.filter(({ deleted }) => deleted).map((layer) => `${printable(layer.name)} in ${describeScope(layer)} would be deleted\n`);
+  await printer.print({ simple: () => [...deletions, ...values] });
 }

@@ -1,13 +1,14 @@
 import { type Group, verb } from '../../parser/command.ts';
 import {
   APPLY_FLAGS,
-  CHANGE_FLAGS,
+  DIFF_FLAGS,
+  EDIT_FLAGS,
   GET_FLAGS,
   LAYER_FLAGS,
   LIST_FLAGS,
+  ROLLBACK_FLAGS,
   SET_FLAGS,
   STATUS_FLAGS,
-  TRIAL_FLAGS,
 } from './flags.ts';
 
 const FORMATS = ['simple', 'json'] as const;
@@ -21,30 +22,31 @@ export const CONFIG: Group = {
   children: [
     verb({
       name: 'apply',
-      summary: 'Writes the files of a folder as one change',
+      summary: 'Makes the registry agree with a folder, in one change',
       usage: 'FOLDER',
       description:
         'The folder has NAME.EXT for the default namespace, and NAMESPACE/NAME.EXT for others. ' +
-        `Nothing is written unless all files are valid. ${EXIT_STATUS}`,
+        'Nothing is written unless all files are valid. A layer that this folder wrote is deleted when its file has gone. ' +
+        `What somebody else has written is left alone, and the command fails if that differs from the folder. ${EXIT_STATUS}`,
       flags: APPLY_FLAGS,
       formats: LIST_FORMATS,
-      run: async (call) => (await import('./write.ts')).applyFolder(call),
+      run: async (call) => (await import('./apply.ts')).applyFolder(call),
     }),
     verb({
       name: 'delete',
       summary: "Deletes one namespace's layer of a configuration",
       usage: 'NAME',
       description: `The readers check what is left, as for any change. ${EXIT_STATUS}`,
-      flags: TRIAL_FLAGS,
+      flags: EDIT_FLAGS,
       formats: FORMATS,
       run: async (call) => (await import('./write.ts')).deleteConfig(call),
     }),
     verb({
       name: 'diff',
-      summary: 'Shows what has changed between two versions (default: the last change)',
+      summary: 'Compares two versions (default: the last change), or two namespaces',
       usage: 'NAME [VERSION [VERSION]]',
       description: 'If only one version is given, it is compared with the current value.',
-      flags: LAYER_FLAGS,
+      flags: DIFF_FLAGS,
       formats: FORMATS,
       run: async (call) => (await import('./read.ts')).showDiff(call),
     }),
@@ -77,8 +79,8 @@ export const CONFIG: Group = {
       usage: 'NAME [VERSION]',
       description:
         'Without a version, this ends a change that is under way. Otherwise each rollback goes one promoted version further ' +
-        'back: after 1, 2 and 3 it gives 2, and then 1. You can name any version that config history lists, including a later one.',
-      flags: CHANGE_FLAGS,
+        'back: after 1, 2 and 3 it gives 2, and then 1. A layer that has just been created is deleted. You can name any version that config history lists, including a later one.',
+      flags: ROLLBACK_FLAGS,
       formats: FORMATS,
       run: async (call) => (await import('./write.ts')).rollBackConfig(call),
     }),

@@ -21,7 +21,7 @@ export const CHANGE_FLAGS = {
   note: string('Reason for the change, shown in the history'),
   now: bool('skip the trial, as for a kill switch; readers can still refuse'),
   force: bool("overrule the readers' refusals"),
-  'dry-run': bool('write nothing, and show what the readers in each namespace would get'),
+  'dry-run': bool('change nothing, show what each namespace would get, and ask the running readers'),
 };
 
 export const TRIAL_FLAGS = {
@@ -36,8 +36,19 @@ export const TRIAL_FLAGS = {
   } as Flag<number | undefined>,
 };
 
+const CONDITION_FLAGS = {
+  'if-version': {
+    ...int('Fail unless the layer is at this version, or with 0 does not exist'),
+    fallback: undefined,
+  } as Flag<number | undefined>,
+};
+
+export const ROLLBACK_FLAGS = { ...CHANGE_FLAGS, ...CONDITION_FLAGS };
+
+export const EDIT_FLAGS = { ...TRIAL_FLAGS, ...CONDITION_FLAGS };
+
 export const SET_FLAGS = {
-  ...TRIAL_FLAGS,
+  ...EDIT_FLAGS,
   file: filePath('The file that has the text, in the format of its extension'),
   format: string('The format of the text (default: that of --file, or else json)', '', {
     choices: Object.keys(CONFIG_FORMATS),
@@ -48,15 +59,20 @@ export const SET_FLAGS = {
 export const APPLY_FLAGS = {
   ...TRIAL_FLAGS,
   secret: secrecy('make all configurations of the folder secrets'),
-  prune: bool(
-    "delete the layers that an earlier apply wrote and the folder lacks, in the folder's namespaces",
-  ),
-  overwrite: bool('also replace layers that were edited by hand since the last apply'),
+  owner: string("The name by which the registry knows this folder (default: git's origin and the path, or else the host and the path)", '', { placeholder: 'NAME' }),
+  prune: bool('has no effect: a layer that this folder wrote is always deleted when its file has gone'),
+  overwrite: bool('also replace layers that were edited by hand, or that another folder wrote'),
 };
 
 export const GET_FLAGS = {
   ...LAYER_FLAGS,
   source: bool("print this layer's text as it was written, and on standard error the layer of each value"),
+};
+
+export const DIFF_FLAGS = {
+  ...LAYER_FLAGS,
+  from: string('Compare the merged value of this namespace, or of NAMESPACE/LANE', '', { placeholder: 'NAMESPACE' }),
+  to: string('Compare it with that of this one (default for either: --namespace)', '', { placeholder: 'NAMESPACE' }),
 };
 
 export const LIST_FLAGS = { ...LAYER_FLAGS, all: bool('list the layers of all namespaces and lanes') };

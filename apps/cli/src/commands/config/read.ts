@@ -1,6 +1,6 @@
 /** `config get`, `history` and `diff`. */
 
-import { printableLines } from '@muster/base';
+import { printable, printableLines } from '@muster/base';
 import type { ConfigOrigins, ConfigVersion } from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
 import type { RegistryClient } from '../../client/registry.ts';
@@ -13,9 +13,10 @@ import {
   summarizeFields,
 } from '../../print/config-words.ts';
 import { listView, rowText, type View } from '../../print/printer.ts';
+import { badArgs } from '../../process/failure.ts';
 import { inParallel } from '../../process/parallel.ts';
 import { openRegistry } from '../service/service.ts';
-import type { GET_FLAGS, LAYER_FLAGS } from './flags.ts';
+import type { DIFF_FLAGS, GET_FLAGS, LAYER_FLAGS } from './flags.ts';
 import { findBody, parseVersion, readLayer, sendAbout } from './layer.ts';
 
 const CONCURRENCY = 8;
@@ -121,11 +122,20 @@ async function readTexts(registry: RegistryClient, layer: Layer, versions: reado
   return texts;
 }
 
-export const showDiff: Run<typeof LAYER_FLAGS> = async (call) => {
+export const showDiff: Run<typeof DIFF_FLAGS> = async (call) => {
   const layer = readLayer(call, 'diff', 3);
-  const [from, to] = call.args.slice(1).map(parseVersion);
+  const versions = call.args.slice(1).map(parseVersion);
+  const named = [call.flags.from || undefined, call.flags.to || undefined];
+  if (versions.length > 0 && named.some(Boolean)) throw badArgs('config diff takes versions, or --from and --to, not both');
+
+  const [from, to] = versions.length > 0 ? versions : named;
   const registry = await openRegistry(call);
-  const { differences } = (await sendAbout(registry, layer, configs.diff(layer, { from, to }))).body;
+  const { body } = await sendAbout(registry, layer, configs.diff(layer, { from, to }));
+  const { differences } = body;
+
+  // A misspelt namespace has the default value, like any that has no layer.
+  const bare = [body.from === 0 && named[0], body.to === 0 && named[1]].filter((side) => typeof side === 'string');
+  for (const side of bare) call.io.err(`Note: ${layer.name} has no layer in ${printable(side)}\n`);
 
   const { formatDifferences } = await import('./differences.ts');
   return { simple: () => formatDifferences(differences), json: () => differences };

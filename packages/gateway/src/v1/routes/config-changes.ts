@@ -3,9 +3,9 @@ import { createHash } from 'node:crypto';
 import { orElse } from '@muster/base';
 import { type LayerId, namesVersion, type WriteOptions } from '@muster/configs';
 import {
-  type ConfigFile,
   type ConfigFormat,
   type ConfigRollout,
+  DEFAULT_NAMESPACE,
   decodeVerbatim,
   describeRolloutFailure,
   EncodingError,
@@ -42,16 +42,7 @@ export const CONFIG_CHANGE_HANDLERS = {
       context.configs.set({ ...id, format, text, secret }, { ...options, precondition }, request.call),
     );
   },
-  async applyConfigs(context, request) {
-    const body = await request.json(APPLY_BYTES_MAX);
-    const { lane } = request.query;
-    const place = (file: ConfigFile) => (file.ns ? file : { ns: request.ns, ...(lane && { lane }), ...file });
-
-    const files = body.files.map(place);
-    return write(context, request, (options) =>
-      context.configs.apply({ ...body, files }, options, request.call),
-    );
-  },
+  applyConfigs,
   deleteConfig(context, request) {
     const id = parseLayer(request);
     const precondition = parsePrecondition(request, id);
@@ -67,7 +58,7 @@ export const CONFIG_CHANGE_HANDLERS = {
     // A rollback that ends a change under way answers with that change. Only one that asks for a trial can be rolled back itself.
     const hasTrial = (request.query.steps ?? request.query.every ?? request.query.minCalls) !== undefined;
     const hasEndedChange = ({ state, layers }: ConfigRollout) =>
-      state === 'rolled-back' && !(hasTrial && layers[0]?.restores);
+      state === 'rolled-back' && !(hasTrial && (layers[0]?.restores || layers[0]?.deleted));
     return write(context, request, run, (rollout) => hasFailed(rollout) && !hasEndedChange(rollout));
   },
   getConfigRollout,
@@ -82,6 +73,26 @@ export const CONFIG_CHANGE_HANDLERS = {
     return json(await configs.disclose(rollout, call), 200, headerMap(PRIVATE));
   },
 } satisfies Partial<Handlers>;
+
+async function applyConfigs(context: V1Context, request: V1Request<'applyConfigs'>): Promise<Reply> {
+  const body = await request.json(APPLY_BYTES_MAX);
+  const { ns, query, call } = request;
+  const { lane } = query;
+  const files = body.files.map((file) => (file.ns ? file : { ns, ...(lane && { lane }), ...file }));
+
+  // A request for one namespace says nothing about the namespaces for which it has no file.
+  const named = [...new Set([ns, ...files.map((file) => file.ns as string)])];
+  const scope = ns === DEFAULT_NAMESPACE ? {} : { namespaces: named };
+  return write(context, request, async (options) => {
+    const rollout = await context.configs.apply({ ...scope, ...body, files, lane }, options, call);
+    // A client that names an owner and wants no wait follows the change, and draws its own conclusion.
+    const isFollowed = body.owner !== undefined && options.wait?.until === 'offered';
+    if (!rollout.drift || isFollowed || hasFailed(rollout)) return rollout;
+
+    const extra = { layers: rollout.drift, rollout: await context.configs.disclose(rollout, call) };
+    throw new KvError('CONFLICT', { detail: describeRolloutFailure(rollout), extra });
+  });
+}
 
 /** Runs a write, waits as long as the client prefers, and answers with the change. */
 async function write(
@@ -138,12 +149,15 @@ async function getConfigRollout(context: V1Context, request: V1Request<'getConfi
 const toEtag = (rollout: ConfigRollout) =>
   `"${createHash('sha1').update(JSON.stringify(rollout)).digest('base64url').slice(0, 20)}"`;
 
-function parsePrecondition(request: Pick<WriteRequest, 'header'>, id: LayerId): WriteOptions['precondition'] {
+function parsePrecondition(request: Pick<V1Request<'deleteConfig'>, 'header' | 'query'>, id: LayerId): WriteOptions['precondition'] {
+  const { ifVersion } = request.query;
   const ifMatch = parseEtags(request.header('if-match'), 'If-Match');
   const ifNoneMatch = parseEtags(request.header('if-none-match'), 'If-None-Match');
-  if (ifMatch === undefined && ifNoneMatch === undefined) return undefined;
+  if ((ifVersion ?? ifMatch ?? ifNoneMatch) === undefined) return undefined;
 
   return (current) => {
+    if (ifVersion !== undefined && ifVersion !== (current?.version ?? 0)) return false;
+
     const matches = (list: NonNullable<typeof ifMatch>) =>
       list === '*' ? current !== undefined : listTags(list).some((tag) => namesVersion(tag, id, current));
     return (

@@ -1,0 +1,147 @@
+/** Decides what an `apply` writes and deletes, and in which layers the store then still differs from its files. */
+import type { ConfigApply, ConfigDrift } from '@muster/contract';
+import type { RequestOp } from '@muster/kv';
+import type { Edit } from './edits.ts';
+import { omitUndefined } from './history.ts';
+import { getScope, type LayerId, toConfigLayer, toLayerId, toLayerKey } from './layer-id.ts';
+import { areOtherOwners, findProvenance, type Provenance } from './owners.ts';
+import { putRecord, toLiveKey } from './records.ts';
+import type { ConfigTable } from './table.ts';
+
+export type ApplyRequest = ConfigApply & {
+  /** The lane in which the files of a namespace would be, if it had any. */
+  readonly lane?: string | undefined;
+};
+
+export type ApplyPlan = {
+  /** The files to write, also those that change nothing, and the deletions. */
+  readonly edits: readonly Edit[];
+  readonly drift: readonly ConfigDrift[];
+};
+
+/** What becomes of one layer. With `keep`, it is neither touched nor reported. */
+type Fate = 'write' | 'delete' | 'keep' | ConfigDrift['cause'];
+
+/** Compares the files of one request with the table, which must be current. */
+export class ApplyPlanner {
+  readonly #table: ConfigTable;
+  readonly #request: ApplyRequest;
+  /** The parsed files, in the order of the request's. */
+  readonly #files: readonly Edit[];
+  readonly #keys: ReadonlySet<string>;
+  readonly #names: ReadonlySet<string>;
+  readonly #scopes: ReadonlySet<string>;
+  readonly #namespaces: ReadonlySet<string>;
+
+  constructor(table: ConfigTable, request: ApplyRequest, files: readonly Edit[]) {
+    this.#table = table;
+    this.#request = request;
+    this.#files = files;
+    this.#keys = new Set(files.map(toLayerKey));
+    this.#names = new Set(files.map(({ name }) => name));
+    this.#scopes = new Set(files.map(getScope));
+    this.#namespaces = new Set(files.map(({ ns }) => ns));
+  }
+
+  /** `mayReadSecret` keeps a client that may not read a secret from testing a guess. */
+  async plan(mayReadSecret: (id: LayerId) => Promise<boolean>): Promise<ApplyPlan> {
+    const edits: Edit[] = [];
+    const drift: ConfigDrift[] = [];
+
+    for (const [at, file] of this.#files.entries()) {
+      const found = findProvenance(this.#table, file);
+      const overwrites = this.#request.overwrite || this.#request.files[at]?.overwrite;
+      const fate = !found || overwrites ? 'write' : await this.#decideFile(file, found, mayReadSecret);
+      if (fate === 'write') edits.push({ ...file, applied: true });
+      else if (found && fate !== 'keep') drift.push(toDrift(found, fate));
+    }
+
+    const origins = this.#listOrigins();
+    for (const found of this.#listWithoutFile()) {
+      const fate = this.#decideWithoutFile(found, origins);
+      if (fate === 'delete') edits.push({ ...toLayerId(found.latest), applied: true });
+      else if (fate !== 'keep') drift.push(toDrift(found, fate));
+    }
+    return { edits, drift };
+  }
+
+  async #decideFile(
+    file: Edit,
+    { latest, owner, isByHand }: Provenance,
+    mayReadSecret: (id: LayerId) => Promise<boolean>,
+  ): Promise<Exclude<Fate, 'delete'>> {
+    const isForeign = areOtherOwners(owner, this.#request.owner);
+    if (!isForeign && !isByHand) return 'write';
+
+    const mayCompare = !latest.secret || (await mayReadSecret(file));
+    const isEqual = mayCompare && latest.hash === file.content?.hash;
+    if (!isForeign) return isEqual ? 'write' : 'edited';
+
+    const lacksSecrecy = file.secret && !latest.secret;
+    return isEqual && !lacksSecrecy ? 'keep' : 'foreign';
+  }
+
+  #decideWithoutFile(found: Provenance, origins: ReadonlySet<Origin>): Exclude<Fate, 'write'> {
+    const { latest, isApplied, owner, isByHand } = found;
+    const isOwn = isApplied && owner === this.#request.owner;
+    if (isOwn && (!isByHand || this.#request.overwrite)) return 'delete';
+    if (latest.lane !== undefined) return 'keep';
+    if (isOwn) return 'unfiled';
+    if (this.#request.owner === undefined || areOtherOwners(owner, this.#request.owner)) return 'keep';
+
+    const isCovered = this.#names.has(latest.name) && this.#scopes.has(getScope(latest));
+    if (!isApplied) return isCovered ? 'unfiled' : 'keep';
+    return isCovered || origins.has(getOrigin(found)) ? 'unclaimed' : 'keep';
+  }
+
+  /** Lists from where the layers of the files were last applied. */
+  #listOrigins(): Set<Origin> {
+    const found = this.#files.flatMap((file) => findProvenance(this.#table, file) ?? []);
+    return new Set(found.filter(({ isApplied }) => isApplied).map(getOrigin));
+  }
+
+  /** Lists the layers that exist or are offered, and for which the request speaks although it has no file for them. */
+  #listWithoutFile(): Provenance[] {
+    const table = this.#table;
+    const { owner, prune } = this.#request;
+    if (owner === undefined && !prune) return [];
+
+    const layers = table.listNames().flatMap((name) => [...table.listVersions(name), ...table.listCandidates(name)]);
+    const lacking = layers.filter((id) => this.#isInScope(id) && !this.#keys.has(toLayerKey(id)));
+    const distinct = new Map(lacking.map((id) => [toLayerKey(id), id]));
+    return [...distinct.values()].flatMap((id) => findProvenance(table, id) ?? []);
+  }
+
+  #isInScope(id: LayerId): boolean {
+    const { owner, lane, names, namespaces } = this.#request;
+    if (names && !names.some((pattern) => matches(pattern, id.name))) return false;
+    if (namespaces && !namespaces.includes(id.ns)) return false;
+    if (this.#namespaces.has(id.ns)) return this.#scopes.has(getScope(id));
+
+    // Without an owner, a namespace that has no file may be that of another pipeline.
+    return owner !== undefined && id.lane === lane;
+  }
+}
+
+/** The owner of a layer, or else the `sequence` that it shares with the layers of the same change. */
+type Origin = string | number;
+
+const getOrigin = ({ owner, latest }: Provenance): Origin => owner ?? latest.sequence ?? toLayerKey(latest);
+
+const matches = (pattern: string, name: string): boolean =>
+  pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern;
+
+function toDrift({ latest, owner }: Provenance, cause: ConfigDrift['cause']): ConfigDrift {
+  const { by, for: actsFor } = latest;
+  return { ...toConfigLayer(latest), cause, ...omitUndefined({ by, for: actsFor, owner }) };
+}
+
+/** Gives an owner the layers that have the texts of its files already, which takes no new version. */
+export function planClaims(table: ConfigTable, files: readonly Edit[], owner: string): RequestOp[] {
+  return files.flatMap((file) => {
+    const head = table.getHead(file);
+    const isUnclaimed = head?.applied !== undefined && head.owner !== owner;
+    if (!isUnclaimed || head.applied !== file.content?.sourceHash) return [];
+    return putRecord(toLiveKey('heads', toLayerKey(file)), { ...head, owner });
+  });
+}
