@@ -5,11 +5,14 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { orElse, printableLines, waitAtMost } from '@muster/base';
 import { readConfigFolder } from '@muster/cli/config-folder';
 import { listUnreached, requireSuccess } from '@muster/cli/config-outcome';
+import { nameOwner } from '@muster/cli/config-owner';
 import {
+  type ConfigDrift,
   type ConfigFile,
   type ConfigLayer,
   type ConfigRollout,
   DEFAULT_NAMESPACE,
+  describeDrift,
   getFormatOfFile,
 } from '@muster/contract';
 import type { Client, MusterError } from '@muster/sdk';
@@ -42,11 +45,10 @@ export class ConfigPublisher {
   readonly #application: Application;
   readonly #specs: readonly ServiceSpec[];
   readonly #say: Say;
-  /** The text of each file when it was last sent. */
-  readonly #sent = new Map<string, string | undefined>();
-  /** The files whose latest text has not been promoted. They are sent again with the next save, which may complete them. */
-  readonly #pending = new Set<string>();
-  #latest: ConfigRollout | undefined;
+  /** The text of each file when the folder was last sent. It is absent until then. */
+  #sent: ReadonlyMap<string, string | undefined> | undefined;
+  /** What has been said about the layers that differ from the folder. */
+  #toldDrift: ReadonlySet<string> = new Set();
   #lastProblem: string | undefined;
 
   /** Throws a `Failure` for a mistake in `muster.yaml`. */
@@ -98,10 +100,10 @@ export class ConfigPublisher {
     };
   }
 
-  /** Resolves with `undefined` if the folder has a problem. An `up` in a lane writes the layers of that lane. */
+  /** Resolves with `undefined` if there is no folder to apply, or it has a problem. An `up` in a lane writes the layers of that lane. */
   async #read(): Promise<File[] | undefined> {
     const selection = this.#select();
-    if (selection.names.length === 0 || !existsSync(this.#folder)) return [];
+    if (selection.names.length === 0 || !existsSync(this.#folder)) return undefined;
 
     const includes = (path: readonly string[], isFolder: boolean) => isSelected(selection, path, isFolder);
     const lane = this.#source.env.MUSTER_LANE;
@@ -115,65 +117,69 @@ export class ConfigPublisher {
     }
   }
 
-  /** Starts a change if a file differs from what was last sent. */
+  /** Starts a change if a file differs from what was last sent, or has gone. A file that was refused is thus sent again. */
   async #apply(files: readonly File[], isSave: boolean): Promise<ConfigRollout | undefined> {
-    const changed = files.filter(({ file, text }) => this.#sent.get(file) !== text);
-    if (changed.length === 0) {
+    const changed = files.filter(({ file, text }) => this.#sent?.get(file) !== text);
+    if (changed.length === 0 && files.length === this.#sent?.size) {
       this.#lastProblem = undefined;
       return undefined;
     }
 
-    for (const { file } of changed) this.#pending.add(file);
-    const due = files.filter(({ file }) => this.#pending.has(file));
+    let rollout: ConfigRollout | undefined;
     try {
-      this.#latest = await this.#send(due, isSave);
+      rollout = await this.#send(files, isSave ? changed : []);
       this.#lastProblem = undefined;
     } catch (error) {
-      this.#latest = undefined;
       this.#tellProblem(`${this.#folder}/ was not applied: ${describeError(error as MusterError)}`);
       if (isOutage(error)) return undefined;
     }
 
-    for (const { file, text } of changed) this.#sent.set(file, text);
-    return this.#latest;
+    this.#sent = new Map(files.map(({ file, text }) => [file, text]));
+    return rollout;
   }
 
   /** A layer that was edited by hand outlasts a start of `up`, and gives way to a save of its file. */
-  async #send(files: readonly File[], isSave: boolean): Promise<ConfigRollout | undefined> {
-    const apply = async (chosen: readonly File[], overwrite: boolean) => {
-      const request = configs.apply(
-        { files: [...chosen], overwrite },
-        { by: 'musterd up', ...TRIAL, wait: 0 },
-      );
-      return chosen.length > 0 ? (await send(await this.#connect(), request)).body : undefined;
+  async #send(files: readonly File[], saved: readonly File[]): Promise<ConfigRollout> {
+    let answer = await this.#request(files);
+
+    const edited = saved.filter((file) => answer.drift?.some((layer) => isSameLayer(layer, file)));
+    if (edited.length > 0) {
+      this.#say(`${listFiles(edited)} replaces an edit by hand, which \`musterd ctl config history\` still has`);
+      answer = await this.#request(files.map((file) => ({ ...file, overwrite: edited.includes(file) })));
+    }
+
+    const { drift = [], ...rollout } = answer;
+    this.#tellOfDrift(drift, files);
+    return rollout;
+  }
+
+  /** The files that are not selected have not been read, so their layers must stay. */
+  async #request(files: readonly File[]): Promise<ConfigRollout> {
+    const { names, namespaces } = this.#select();
+    const scope = { owner: nameOwner(this.#folder), names: [...names], namespaces: [...new Set(namespaces)] };
+    const lane = this.#source.env.MUSTER_LANE || undefined;
+
+    const request = configs.apply({ files: [...files], ...scope }, { by: 'musterd up', lane, ...TRIAL, wait: 0 });
+    return (await send(await this.#connect(), request)).body;
+  }
+
+  #tellOfDrift(drift: readonly ConfigDrift[], files: readonly File[]): void {
+    const describe = (layer: ConfigDrift): string => {
+      const own = files.find((file) => isSameLayer(layer, file));
+      if (!own) return describeDrift(layer);
+
+      const cause = layer.cause === 'edited' ? 'its value was edited by hand' : describeDrift(layer);
+      return `${own.file} waits for its next change, because ${cause}`;
     };
 
-    try {
-      return await apply(files, false);
-    } catch (error) {
-      const layers = (error as MusterError).problem?.layers as readonly ConfigLayer[] | undefined;
-      if (!layers) throw error;
-
-      const edited = files.filter((file) => layers.some((layer) => isSameLayer(layer, file)));
-      if (isSave) {
-        this.#say(
-          `${listFiles(edited)} replaces an edit by hand, which \`musterd ctl config history\` still has`,
-        );
-        return apply(files, true);
-      }
-
-      this.#say(`${listFiles(edited)} waits for its next change, because its value was edited by hand`);
-      for (const { file } of edited) this.#pending.delete(file);
-      return apply(
-        files.filter((file) => !edited.includes(file)),
-        false,
-      );
-    }
+    const texts = new Set(drift.map(describe));
+    for (const text of texts) if (!this.#toldDrift.has(text)) this.#say(text);
+    this.#toldDrift = texts;
   }
 
   /** Follows a change to its end, and prints that. */
   async #report(first: ConfigRollout): Promise<void> {
-    const versions = first.layers.map(({ name, version }) => `${name} v${version}`);
+    const versions = first.layers.map(({ name, version, deleted }) => (deleted ? `${name} deleted` : `${name} v${version}`));
     const subject = abridgeList(versions);
     if (!first.done) this.#say(`${this.#folder}/ is being applied: ${subject}`);
 
@@ -181,8 +187,6 @@ export class ConfigPublisher {
       const muster = await this.#connect();
       const poll = toPoll((request, options) => send(muster, request, options));
       const last = await awaitChange(first, { poll, clock: nodeClock });
-      const isInPlace = last.state === 'promoted' || last.state === 'unchanged';
-      if (isInPlace && this.#latest === first) this.#pending.clear();
       if (last.state === 'unchanged' || last.state === 'replaced') return;
 
       requireSuccess(last);

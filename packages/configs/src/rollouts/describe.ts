@@ -11,6 +11,8 @@ import { omitUnaltered } from './affected.ts';
 import { describeWaits, UNWATCHED } from './reasons.ts';
 import { listWaits } from './waits.ts';
 
+export const NO_READERS: Summary = { readers: countReaders([]), attention: [] };
+
 export function describeChange(change: Change, summary: Summary): ConfigRollout {
   const { progress } = change;
   const { state, done = false, plan, step, trial, changedAtMs } = progress;
@@ -33,8 +35,7 @@ export function describeChange(change: Change, summary: Summary): ConfigRollout 
 
 /** Describes a dry run, without the readers' answers. */
 export function describePlan(proposal: Proposal, effects: Effects): ConfigRollout {
-  const nobody = { readers: countReaders([]), attention: [] };
-  return { ...describeProposal(proposal), state: 'planned', dryRun: true, done: true, ...nobody, ...effects };
+  return { ...describeProposal(proposal), state: 'planned', dryRun: true, done: true, ...NO_READERS, ...effects };
 }
 
 /** Describes a write that has left the layers as they were. */

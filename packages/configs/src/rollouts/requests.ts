@@ -8,7 +8,7 @@ import { describeLayer, type LayerId } from '../store/layer-id.ts';
 import type { StoreParts } from '../store/parts.ts';
 import type { Change } from '../store/records.ts';
 import { findCandidate } from '../store/table.ts';
-import { describePlan, describeUnchanged } from './describe.ts';
+import { describePlan, describeUnchanged, NO_READERS } from './describe.ts';
 import type { DryRuns } from './dry-runs.ts';
 import { describeEndByHand } from './reasons.ts';
 import type { Patience, Rollouts } from './rollouts.ts';
@@ -49,8 +49,10 @@ export class RolloutRequests {
     if (written.kind === 'planned') return this.#concludeDryRun(written, options, call);
     if (written.kind === 'offered') return this.#follow(written.change, options);
 
-    // The client cannot ask later about a change that does not exist, so even one that wants no wait gets the readers' answers.
     const { table, store } = this.#parts;
+    if (written.layers.length === 0) return describeUnchanged([], NO_READERS, store.clock.wallMs());
+
+    // The client cannot ask later about a change that does not exist, so even one that wants no wait gets the readers' answers.
     const { until, ...patience } = options.wait ?? DEFAULT_WAIT;
     const ms = until === 'offered' ? DEFAULT_WAIT.ms : patience.ms;
     const revision = table.records.markerRevision;
