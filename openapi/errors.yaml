@@ -38,8 +38,8 @@ Services:
     cause: A heartbeat or a change names an instance that is no longer registered, usually because its lease ran out.
     remedy: Register it again with `PUT`, as the SDK does by itself. If it happens often, send heartbeats sooner or raise the `ttl`.
   CONFLICT:
-    cause: The instance is registered under another lease, is permanent and so takes no heartbeats, has a stored value that is no instance, or changes faster than it can be written.
-    remedy: Give every process an id of its own, or deregister the instance first. If it only changed meanwhile, try again.
+    cause: The instance is registered under another lease, is permanent and so takes no heartbeats, has a stored value that is no instance, or changes faster than it can be written. Or a key under `config/` is the copy of a configuration.
+    remedy: Give every process an id of its own, or deregister the instance first. If it only changed meanwhile, try again. Change a configuration with `musterd ctl config`.
 
 Configuration:
   CONFIG_REFUSED:
@@ -48,6 +48,9 @@ Configuration:
   CONFIG_UNCONFIRMED:
     cause: The change stands or is still under way, but not every reader has it. A reader has not confirmed it, or a higher layer hides a change with `now`.
     remedy: The member `rollout` names those readers in `attention`, and those layers in `hidden`. Make the change in those layers too, or look at the readers.
+  INVALID_CONFIG:
+    cause: A reader can get no value, because the name is only a plain key. The SDK also gives this code if the configuration is missing or does not match its schema, and no earlier version does.
+    remedy: Publish a valid value with `musterd ctl config`, as the message says. For a missing one, you can also give the schema a default.
 
 Keys and transactions:
   EMPTY_KEY:
@@ -329,9 +332,6 @@ Only in the SDK:
   BAD_RESPONSE:
     cause: The response is not one of Muster's API, or a value is not UTF-8, not JSON, or refused by your `codec`.
     remedy: Check that the endpoint is a registry. Correct the value, or read it with `bytesCodec` or `rawCodec`.
-  INVALID_CONFIG:
-    cause: The configuration is missing or does not match its schema, and no earlier version does.
-    remedy: Write a valid one with `musterd ctl config`, or give the schema a default.
   LOCKED:
     cause: The lock was not free within `wait`.
     remedy: Try again later, or wait longer. The lock of a holder that died is free once its lease has ended.

@@ -4222,7 +4222,7 @@ components:
         state:
           type: string
           description: How the version of a configuration has ended
-          enum: [promoted, refused, rolled-back, replaced, invalid]
+          enum: [promoted, refused, rolled-back, replaced]
         services:
           type: array
           description: The services of this namespace that read the configuration, as far as the client may read them
@@ -4373,8 +4373,8 @@ components:
           description: Its number, which never means two values.
         state:
           type: string
-          enum: [offered, trial, promoted, refused, rolled-back, replaced, invalid]
-          description: What became of it. `invalid` is a direct write of the key that readers cannot use.
+          enum: [offered, trial, promoted, refused, rolled-back, replaced]
+          description: What became of it.
         current:
           type: boolean
           description: It is the layer's value now.

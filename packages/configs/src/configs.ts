@@ -4,8 +4,7 @@ import type { CallOptions } from '@muster/kv';
 import { type Registry, Session } from '@muster/registry';
 import { Harm } from './harm/harm.ts';
 import type { TrialEvaluator } from './harm/trial.ts';
-import { DirectWrites } from './plain-keys/direct-writes.ts';
-import { isOpen, type Progress } from './progress/progress.ts';
+import { PlainKeyKeeper } from './plain-keys/plain-keys.ts';
 import { Following } from './readers/following.ts';
 import { Readers } from './readers/readers.ts';
 import { RegisteredInstances } from './readers/registered.ts';
@@ -26,7 +25,6 @@ import { diffNamespaces } from './store/namespace-diff.ts';
 import { OwnStore, REMEDY } from './store/own-store.ts';
 import type { StoreParts } from './store/parts.ts';
 import { ConfigQueries, type ListQuery } from './store/queries.ts';
-import type { Change } from './store/records.ts';
 import { ConfigTable } from './store/table.ts';
 import { Texts } from './store/texts.ts';
 import { ConfigWriter } from './store/writer.ts';
@@ -60,8 +58,6 @@ export class Configs {
   readonly writer: ConfigWriter;
   /** Tells what a client may do. The table, the values and the writer check nothing. */
   readonly access: ConfigAccess;
-  /** Makes versions of the writes of `config/NAME`. A server runs compactions after its `flush`. */
-  readonly directWrites: DirectWrites;
   /** This server's readers with their answers, and the census of all servers' readers. It checks no permissions. */
   readonly readers: Readers;
   /** Follows, polls and lists readers, with a client's permissions. */
@@ -69,6 +65,7 @@ export class Configs {
   /** The number of changes that this server has finished, by their last state. */
   readonly outcomes = new Map(['promoted', 'refused', 'rolled-back', 'replaced'].map((state) => [state, 0]));
   readonly #parts: StoreParts;
+  readonly #plainKeys: PlainKeyKeeper;
   readonly #queries: ConfigQueries;
   readonly #commands: ConfigCommands;
   readonly #returning: ReturningReaders;
@@ -85,8 +82,8 @@ export class Configs {
 
     const { table, values, writer, access } = this;
     this.#parts = { store, texts, table, values, writer, access, worker };
-    this.directWrites = new DirectWrites(this.#parts, identify);
-    this.#queries = new ConfigQueries(this.#parts, this.directWrites);
+    this.#plainKeys = new PlainKeyKeeper(this.#parts, (name, error) => this.readers.endWaiting(name, error));
+    this.#queries = new ConfigQueries(this.#parts, this.#plainKeys);
 
     this.#returning = new ReturningReaders(store.clock, table);
     const source = new TableSource(this.#parts);
@@ -107,14 +104,13 @@ export class Configs {
       readers: this.readers,
     });
 
-    this.#commands = new ConfigCommands(this.#parts, this.directWrites, {
+    this.#commands = new ConfigCommands(this.#parts, this.#plainKeys, {
       identify,
       findAhead: (ids) => this.following.findAhead(ids),
     });
 
     this.#rollouts = new Rollouts({
       ...this.#parts,
-      writer: { advance: (change, progress) => this.#advance(change, progress) },
       readers: this.readers,
       evaluator: evaluator ?? new Harm(registry),
       findHiding: ({ layers, progress }, readers) =>
@@ -130,7 +126,7 @@ export class Configs {
     onAbort(signal, () => this.readers.close());
     this.#rollouts.drive(isElected, signal);
     this.table.follow(signal);
-    this.directWrites.follow(signal);
+    this.#plainKeys.follow(signal);
     void maintain(this.#parts, signal);
   }
 
@@ -142,7 +138,7 @@ export class Configs {
   /** Call this for each new connection to a remote cluster. Nothing else shows that etcd has been replaced meanwhile. */
   reconnected(): void {
     this.table.reload();
-    this.directWrites.reload();
+    this.#plainKeys.reload();
   }
 
   /**
@@ -242,11 +238,5 @@ export class Configs {
     call: CallOptions,
   ) {
     return this.#requests.end(id, patch, options, call);
-  }
-
-  /** A promotion must not overtake an earlier direct write of another layer, or readers would get a mixture that never existed. */
-  async #advance(change: Change, progress: Progress): Promise<boolean> {
-    if (isOpen(change.progress) && progress.state === 'promoted') await this.directWrites.flush();
-    return this.writer.advance(change, progress);
   }
 }

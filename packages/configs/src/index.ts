@@ -1,5 +1,5 @@
 export { type ChangeOptions, Configs } from './configs.ts';
-export { guardPlainKeys } from './plain-keys/write-guard.ts';
+export { guardCopies } from './plain-keys/write-guard.ts';
 export { createVersionTag, namesValue, namesVersion } from './readers/etags.ts';
 export type { Follower, FollowRequest } from './readers/follower.ts';
 export type { Departure, Instruction } from './readers/subscription.ts';

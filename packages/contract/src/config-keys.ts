@@ -1,6 +1,6 @@
 /**
  * The keys of configurations that clients can see or need permissions for. `config/<name>` holds the promoted value of the default
- * namespace as JSON, and `config/<name>@<number>` one of its recent versions. Both are copies of what the servers keep for themselves.
+ * namespace as JSON, as a copy of what the servers keep for themselves. Earlier releases also kept versions in `config/<name>@<number>`.
  */
 import { DEFAULT_NAMESPACE } from './resource-names.ts';
 
@@ -50,8 +50,30 @@ export const toConfigHistoryPrefix = (name: string, ns: string): string => `${to
 export const toConfigSecretKey = (name: string, ns: string): string =>
   `${CONFIG_SECRETS_PREFIX}${ns}/${name}`;
 
-export function encodeConfigVersion({ number: _, ...version }: ConfigVersion): string {
-  return JSON.stringify(version);
+/** Takes a layer's stored head and its current version. Tells whether 1.0.0-rc.3 has made that of a plain key, and nobody has published the layer. */
+export function isOnlyAdopted(
+  current: { readonly revision?: unknown; readonly deleted?: unknown; readonly copied?: unknown } | undefined,
+  head: { readonly hasCopies?: unknown } | undefined,
+): boolean {
+  return current?.revision !== undefined && !current.deleted && !current.copied && !head?.hasCopies;
+}
+
+/** Quotes a name for a shell, if it needs that. */
+const toWord = (name: string): string => (/^[\w./-]+$/.test(name) ? name : `'${name.replaceAll("'", `'\\''`)}'`);
+
+/**
+ * Tells how the plain key `config/NAME` becomes a configuration. With `--format`, the pipe's line break stays in the text.
+ * So a server of 1.0.0-rc.3, which has adopted the key's own text, also takes that as a change.
+ */
+export function describePublishing(name: string): string {
+  const get = `musterd ctl get ${toWord(configKey(name))} --print-value-only`;
+  return `publish it with: ${get} | musterd ctl config set ${toWord(name)} --namespace ${DEFAULT_NAMESPACE} --format json`;
+}
+
+/** Tells what to do in place of a write of a configuration's key. */
+export function describeCopy(name: string): string {
+  const commands = `musterd ctl config set ${toWord(name)}, or musterd ctl config delete ${toWord(name)}`;
+  return `${name} is a configuration, and ${configKey(name)} is only its copy: use ${commands}`;
 }
 
 /** Returns `undefined` if the key or value is not in this format: any client may write there. */

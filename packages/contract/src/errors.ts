@@ -175,6 +175,7 @@ export const ERRORS = {
   UNPROCESSABLE: row('unprocessable', G.INVALID_ARGUMENT, 422),
   CONFIG_REFUSED: row('the change was refused', G.FAILED_PRECONDITION, 422),
   CONFIG_UNCONFIRMED: row('the change has not reached all readers', G.FAILED_PRECONDITION, 409),
+  INVALID_CONFIG: row('the configuration has no value for this reader', G.FAILED_PRECONDITION, 422),
   RATE_LIMITED: row('too many requests', G.RESOURCE_EXHAUSTED, 429, true),
   INSTANCE_EXPIRED: row('instance expired', G.NOT_FOUND, 404),
   NO_INSTANCE: row('no instance', G.UNAVAILABLE, 503, true),

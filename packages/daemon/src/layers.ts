@@ -1,7 +1,7 @@
 /** The layers around `EtcdApi`, for both servers. docs/internals/architecture.md shows which protocol enters where. */
 
 import type { Clock, Log } from '@muster/base';
-import { type Configs, guardPlainKeys } from '@muster/configs';
+import { type Configs, guardCopies } from '@muster/configs';
 import {
   acceptIdentities,
   createScopedTokens,
@@ -79,17 +79,14 @@ export function listLayers(parts: LayerParts) {
     ),
     // A stand-alone gateway makes itself known to the other servers when it first reads a service.
     layer('gateway entry', (inner) => entry && gateways.serve(entry, inner)),
-    // A compaction waits until the history that it discards has become versions of configurations, and events.
+    // A compaction waits until the history that it discards has become events.
     layer('compaction guard', (inner) => ({
-      async compact(...args) {
-        await getConfigs().directWrites.flush();
-        return getRegistry().events.guardCompaction(() => inner.compact(...args));
-      },
+      compact: (...args) => getRegistry().events.guardCompaction(() => inner.compact(...args)),
     })),
-    // A direct write of `config/NAME` gets its author, and clients write neither a configuration's history nor a secret's key.
-    layer('plain keys', (inner) => guardPlainKeys(inner, getConfigs)),
+    // A client's write of `config/NAME` is refused if NAME is a configuration.
+    layer('copies', (inner) => guardCopies(inner, () => getConfigs().table)),
     // An operator's change gets its user and address in `changedBy`, and a line in the log.
-    layer('audit', (inner) => auditWrites(inner, { clock, log, identify })),
+    layer('audit', (inner) => auditWrites(inner, { log, identify })),
     // An instance gets the `loginId` of the login that writes it, so that revoking the login ends its calls.
     layer('login ids', (inner) => writeLoginIds(inner, { registrants, noteLogin })),
     // A call with a certificate or an OIDC token becomes the call of a user of the store.

@@ -447,7 +447,7 @@ function buildWriter(context: StoreContext, options: RegistryOptions, revocation
   return {
     store: { api: options.writeApi ?? options.api, log },
     isMember: options.isMember ?? false,
-    audit: new Audit({ clock, log, identify }),
+    audit: new Audit({ log, identify }),
     logins: registrants && { registrants, noteLogin: (...args) => revocations.noteLogin(...args) },
     pruner: new OverridePruner(context),
   };

@@ -15,7 +15,7 @@ export function startRecording(m: SimMember, prng: Prng, options: Partial<Regist
   const note = (fields: object, message: string) => void lines.push({ ...fields, message });
   const log = { debug() {}, info: note, warn: note };
   const identify = (call: CallOptions) => store.asUser(call, (name) => name);
-  const writes = auditWrites(store, { clock, log, identify });
+  const writes = auditWrites(store, { log, identify });
   const api: EtcdApi = Object.setPrototypeOf(writes, store);
   const registry = new Registry({
     api,

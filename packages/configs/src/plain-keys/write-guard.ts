@@ -1,56 +1,27 @@
-/** The layer around `EtcdApi` that all direct writes under `config/` pass, whichever protocol they come by. */
-import { compareBytes, equalBytes, toSpan } from '@muster/base';
-import { CONFIG_PREFIX, KvError } from '@muster/contract';
-import type { CallOptions, EtcdApi, RequestOp, TxnRequest, TxnResult, WithHeader } from '@muster/kv';
+/** The layer around `EtcdApi` that refuses a client's write of a configuration's key, whichever protocol it comes by. */
+import { binaryString, compareBytes, equalBytes, toSpan } from '@muster/base';
+import { CONFIG_PREFIX, describeCopy, KvError, unless } from '@muster/contract';
+import type { CallOptions, EtcdApi, RequestOp, TxnRequest } from '@muster/kv';
 import { probeWrites } from '../store/access.ts';
+import { toDefaultLayer } from '../store/layer-id.ts';
 import { toPlainKey } from '../store/own-store.ts';
 import { MARKER_KEY } from '../store/records.ts';
 import type { ConfigTable } from '../store/table.ts';
-import type { DirectWrites } from './direct-writes.ts';
-import { parsePlainKey } from './plain-write.ts';
+import { parseKeyName } from './key-names.ts';
 
 const CONFIG = toSpan(CONFIG_PREFIX);
 
-type WriteObserver = {
-  readonly table: Pick<ConfigTable, 'isSecret'>;
-  readonly directWrites: Pick<DirectWrites, 'noteAuthor'>;
+/** A put or a deletion under `config/`. */
+type Write = {
+  readonly span: { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array };
+  readonly isPut: boolean;
 };
 
-/** A put or a deletion under `config/`. The deletion of a range has no name. */
-type Touch = { readonly name?: string; readonly isCopy?: boolean; readonly isPut: boolean };
-
-type Written = {
-  readonly revision: number;
-  readonly deleted?: number;
-  readonly responses?: TxnResult['responses'];
-};
-
-/** Returns the writes that keep history and secrets from clients, and tell the observer who has written `config/NAME`. */
-export function guardPlainKeys(api: EtcdApi, getObserver: () => WriteObserver): Partial<EtcdApi> {
-  const guard = async <Result extends WithHeader<Written>>(
-    touches: Touch[],
-    call: CallOptions,
-    write: () => Promise<Result>,
-  ) => {
-    const copy = touches.find(({ isCopy }) => isCopy)?.name;
-    if (copy !== undefined) await checkCopy(api, copy, call);
-
-    const secret = touches.find(({ name = '', isPut }) => isPut && getObserver().table.isSecret(name))?.name;
-    if (secret !== undefined) await refuseSecret(api, secret, call);
-
-    const result = await write();
-    const names = touches.flatMap(({ name, isCopy }) => (name === undefined || isCopy ? [] : name));
-    if (hasWritten(result)) getObserver().directWrites.noteAuthor(result.header.revision ?? 0, names, call);
-    return result;
-  };
-
-  const pass = <Result extends WithHeader<Written>>(
-    op: RequestOp,
-    call: CallOptions,
-    write: () => Promise<Result>,
-  ) => {
-    const touches = call.internal ? [] : listTouches(op, []);
-    return touches.length === 0 ? write() : guard(touches, call, write);
+/** Returns the writes that keep clients from the keys of configurations. */
+export function guardCopies(api: EtcdApi, getTable: () => ConfigTable): Partial<EtcdApi> {
+  const pass = <Result>(op: RequestOp, call: CallOptions, send: () => Promise<Result>) => {
+    const writes = call.internal ? [] : listWrites(op, []);
+    return writes.length === 0 ? send() : check(api, getTable(), writes, call).then(send);
   };
 
   return {
@@ -62,20 +33,44 @@ export function guardPlainKeys(api: EtcdApi, getObserver: () => WriteObserver): 
   };
 }
 
-/** A login that may write the servers' own keys can change the history anyway. */
-async function checkCopy(api: EtcdApi, name: string, call: CallOptions): Promise<void> {
-  await probeWrites(api, [{ key: MARKER_KEY }], call).catch((error) => {
-    if (KvError.from(error).code !== 'PERMISSION_DENIED') throw error;
-    const detail = `only the servers write the history of ${name}: change it with musterd ctl config of this release, or PUT /v1/configs`;
-    throw new KvError('PERMISSION_DENIED', { detail });
-  });
+async function check(api: EtcdApi, table: ConfigTable, writes: readonly Write[], call: CallOptions) {
+  // A gateway that may not read the configurations serves none.
+  await unless('NOT_CAPABLE', Promise.resolve(table.sync()));
+
+  const copies = writes.some(({ span }) => span.rangeEnd) ? listCopies(table) : [];
+  for (const write of writes) {
+    const name = write.span.rangeEnd ? findInRange(copies, write) : findByKey(table, write);
+    if (name === undefined) continue;
+
+    // A client that may not make the write gets the store's refusal, and learns no name.
+    await probeWrites(api, [write.span], call);
+    const detail = table.isSecret(name)
+      ? `${name} is a secret, and others may read the key ${CONFIG_PREFIX}${name}: write it with musterd ctl config set`
+      : describeCopy(name);
+    throw new KvError('CONFLICT', { detail });
+  }
 }
 
-/** A client that may not write the key gets the store's refusal instead. */
-async function refuseSecret(api: EtcdApi, name: string, call: CallOptions): Promise<never> {
-  await probeWrites(api, [{ key: toPlainKey(name) }], call);
-  const detail = `${name} is a secret, and others may read the key ${CONFIG_PREFIX}${name}: write it with musterd ctl config set`;
-  throw new KvError('CONFLICT', { detail });
+function hasCopy(table: ConfigTable, name: string): boolean {
+  const current = table.getCurrent(toDefaultLayer(name));
+  return current !== undefined && !current.secret;
+}
+
+function findByKey(table: ConfigTable, { span, isPut }: Write): string | undefined {
+  const { name, isHistory } = parseKeyName(span.key) ?? {};
+  if (name === undefined || isHistory) return undefined;
+  return (isPut ? table.isConfig(name) : hasCopy(table, name)) ? name : undefined;
+}
+
+/** Each `key` is a `binaryString`, which is in the order of its bytes. */
+function listCopies(table: ConfigTable): { name: string; key: string }[] {
+  const names = table.listNames().filter((name) => hasCopy(table, name));
+  return names.map((name) => ({ name, key: binaryString(toPlainKey(name)) }));
+}
+
+function findInRange(copies: ReturnType<typeof listCopies>, { span }: Write): string | undefined {
+  const [from, to] = [binaryString(span.key), binaryString(span.rangeEnd as Uint8Array)];
+  return copies.find(({ key }) => key >= from && (to === '\0' || key < to))?.name;
 }
 
 /** A stand-alone gateway's transactions put the marker, for which the store demands the permission. */
@@ -83,31 +78,25 @@ function isFromServer({ success: [first] }: TxnRequest): boolean {
   return first?.type === 'put' && equalBytes(first.put.key, MARKER_KEY);
 }
 
-function listTouches(op: RequestOp, touches: Touch[]): Touch[] {
+function listWrites(op: RequestOp, writes: Write[]): Write[] {
   if (op.type === 'txn') {
-    for (const inner of op.txn.success) listTouches(inner, touches);
-    for (const inner of op.txn.failure) listTouches(inner, touches);
+    const { compare, success, failure } = op.txn;
+    for (const inner of success) listWrites(inner, writes);
+    // Without a compare this branch never runs, which is how permissions are tried.
+    if (compare.length > 0) for (const inner of failure) listWrites(inner, writes);
   }
-  if (op.type !== 'put' && op.type !== 'deleteRange') return touches;
+  if (op.type !== 'put' && op.type !== 'deleteRange') return writes;
 
   const { key } = op.type === 'put' ? op.put : op.deleteRange;
   const rangeEnd = op.type === 'put' ? undefined : op.deleteRange.rangeEnd;
-  if (compareBytes(key, CONFIG.rangeEnd) >= 0) return touches;
+  if (compareBytes(key, CONFIG.rangeEnd) >= 0) return writes;
 
-  const isOpenEnded = rangeEnd?.length === 1 && rangeEnd[0] === 0;
-  if (rangeEnd?.length && (isOpenEnded || compareBytes(rangeEnd, CONFIG.key) > 0))
-    touches.push({ isPut: false });
-  const parsed = !rangeEnd?.length && compareBytes(key, CONFIG.key) > 0 && parsePlainKey(key);
-  if (parsed) touches.push({ ...parsed, isPut: op.type === 'put' });
-  return touches;
-}
-
-/** The header of a call that has written nothing names the revision of somebody else's write. */
-function hasWritten(result: Written): boolean {
-  if (!result.responses) return result.deleted !== 0;
-
-  return result.responses.some((response) => {
-    if (response.type === 'txn') return hasWritten(response.txn);
-    return response.type === 'put' || (response.type === 'deleteRange' && hasWritten(response.deleteRange));
-  });
+  if (rangeEnd?.length) {
+    const isOpenEnded = rangeEnd.length === 1 && rangeEnd[0] === 0;
+    // A range that also has the servers' records deletes the configurations themselves.
+    const keepsRecords = compareBytes(key, MARKER_KEY) > 0;
+    if (keepsRecords && (isOpenEnded || compareBytes(rangeEnd, CONFIG.key) > 0))
+      writes.push({ span: { key, rangeEnd }, isPut: false });
+  } else if (compareBytes(key, CONFIG.key) > 0) writes.push({ span: { key }, isPut: op.type === 'put' });
+  return writes;
 }

@@ -89,6 +89,12 @@ export class Readers {
     for (const topic of this.#topics.values()) topic.close();
   }
 
+  /** Ends the subscriptions to a name that has no layer. */
+  endWaiting(name: string, error: KvError): void {
+    for (const { subscriptions } of this.#topicsByName.get(name) ?? [])
+      for (const { listener } of subscriptions) listener?.onError(error);
+  }
+
   /** The caller must have checked that the client may read the value. Throws RATE_LIMITED if the table is full. */
   subscribe(
     selection: Selection,

@@ -28,8 +28,6 @@ export type MergedValue = {
   readonly isSecret: boolean;
   /** The keys that a client must be permitted to read, to get this value. */
   readonly guardedBy: readonly string[];
-  /** Why the newest version of a layer is not used, as after a direct write of broken JSON. */
-  readonly reason?: string | undefined;
 };
 
 /** A change that is offered or on trial, or a dry run. */

@@ -41,7 +41,7 @@ export type Instruction = {
   readonly needsEvidence: boolean;
   /** The client has the value already, from its last offer or its last take. */
   readonly reuse: 'offer' | 'current' | undefined;
-  /** Why the client is to keep its value, or why the newest version is not used. */
+  /** Why the client is to keep its value. */
   readonly reason: string | undefined;
 };
 
@@ -236,7 +236,7 @@ export class Subscription {
     // A reader would only refuse the value again, or come to harm again.
     if (isRejection(findTakeResponse(this.state, target).answer)) return undefined;
     const { text, isTrial } = target.tag;
-    return { ...common, tag: text, isTrial, reuse: this.#findReuse(value), reason: value.reason };
+    return { ...common, tag: text, isTrial, reuse: this.#findReuse(value) };
   }
 
   #findReuse({ hash, json }: MergedValue): Instruction['reuse'] {

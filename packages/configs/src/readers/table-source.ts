@@ -3,7 +3,6 @@ import { sleep } from '@muster/base';
 import { KvError, toConfigLayerKey, toConfigSecretKey } from '@muster/contract';
 import { compareTurns, isOpen } from '../progress/progress.ts';
 import {
-  describeLayer,
   getScope,
   isDefaultLayer,
   type LayerId,
@@ -53,10 +52,9 @@ export class TableSource implements ConfigSource {
     const stamps = listLayers(selection).map((id) =>
       toStamp((change && findCandidate(change, id)) ?? table.getPromoted(id)),
     );
-    const reason = this.#explainInvalid(selection);
 
     const value = await this.#mergeVersions(table.select(selection, change), selection);
-    return { ...describeValue(selection, value, stamps), reason };
+    return describeValue(selection, value, stamps);
   }
 
   async #mergeVersions(versions: readonly Version[], { format }: Selection): Promise<Value> {
@@ -96,14 +94,6 @@ export class TableSource implements ConfigSource {
 
   subscribe(selection: Selection, listener: () => void): () => void {
     return this.#parts.table.subscribe(listLayers(selection).map(toLayerKey), listener);
-  }
-
-  #explainInvalid({ names }: Selection): string | undefined {
-    for (const id of names.map(toDefaultLayer)) {
-      const invalid = this.#parts.table.getHead(id)?.invalid;
-      if (invalid) return `version ${invalid.version} of ${describeLayer(id)} is not used: ${invalid.reason}`;
-    }
-    return undefined;
   }
 }
 

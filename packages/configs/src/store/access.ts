@@ -27,13 +27,6 @@ const ALL_LAYERS = toSpan(CONFIG_PREFIX);
 /** A read that gets no data, and what to tell a client that may not make it. */
 type Probe = { readonly range: RangeRequest; readonly explain: () => string };
 
-/** What the probe of a selection has seen. */
-type Sighting = {
-  readonly header: ResponseHeader;
-  /** For each name, the `modRevision` of `config/NAME`, or 0 if that key is absent. */
-  readonly keyRevisions: readonly number[];
-};
-
 const toKey = (id: LayerId) => utf8(toConfigLayerKey(id.name, getScope(id)));
 const count = (span: RangeRequest): RangeRequest => ({ ...span, countOnly: true, uncounted: true });
 
@@ -71,18 +64,18 @@ export class ConfigAccess {
   }
 
   /** Checks that the client may read the value that is merged from `layers`. The default layers count even if they do not exist. */
-  async checkValue(selection: Selection, layers: readonly Version[], call: CallOptions): Promise<Sighting> {
+  async checkValue(selection: Selection, layers: readonly Version[], call: CallOptions): Promise<ResponseHeader> {
     const { names } = selection;
     const others = layers.filter((layer) => !isDefaultLayer(layer));
     const secrets = layers.filter(({ secret }) => secret);
     const ids = [...names.map(toDefaultLayer), ...others];
     const probes = ids.map(probeValue);
 
-    const { header, revisions } = await this.#read([...probes, ...secrets.map(probeSecret)], call);
+    const header = await this.#read([...probes, ...secrets.map(probeSecret)], call);
     if (secrets.length > 0) await this.#context.refuseScopedToken(call);
     // With a format, the value may be a layer's source.
     if (selection.format) await this.checkHistory(ids, call);
-    return { header, keyRevisions: revisions.slice(0, names.length) };
+    return header;
   }
 
   /** Checks that the client may read the history, the source, the readers and the rollouts of layers. */
@@ -148,12 +141,7 @@ export class ConfigAccess {
     const together =
       probes.length > 1 &&
       (await api.txn({ compare: [], success, failure: [] }, call).catch(ifDenied(undefined)));
-    if (together) {
-      const results = together.responses.map((response) =>
-        response.type === 'range' ? response.range.kvs : [],
-      );
-      return { header: together.header, revisions: results.map((kvs) => kvs[0]?.modRevision ?? 0) };
-    }
+    if (together) return together.header;
 
     const results = [];
     for (const { range, explain } of probes) {
@@ -161,8 +149,7 @@ export class ConfigAccess {
       if (!result) throw new KvError('PERMISSION_DENIED', { detail: explain() });
       results.push(result);
     }
-    const { header } = results.at(-1) as { readonly header: ResponseHeader };
-    return { header, revisions: results.map(({ kvs }) => kvs[0]?.modRevision ?? 0) };
+    return (results.at(-1) as { readonly header: ResponseHeader }).header;
   }
 }
 

@@ -157,10 +157,11 @@ export class ConfigCommands {
   }
 
   async #write(request: Request, options: WriteOptions, call: CallOptions): Promise<Written> {
-    const { store, table, writer } = this.#parts;
+    const { store, table } = this.#parts;
     const progress = startProgress(options, store.clock.wallMs());
     const by = await this.#host.identify(call);
-    await this.#plainKeys.catchUp(request.ids);
+    await table.sync();
+    await this.#plainKeys.awaitImport(request.ids.map(({ name }) => name));
 
     const check: Intent['check'] = (edits, isHidden) => {
       for (const edit of edits) this.#checkPrecondition(edit, options, isHidden(edit));
@@ -182,13 +183,14 @@ export class ConfigCommands {
     const drafter = new Drafter(this.#parts, intent, request.ids);
 
     let draft = options.dryRun ? await drafter.draft() : undefined;
+    if (draft) await this.#plainKeys.check(draft);
     if (draft)
       return {
         kind: 'planned',
         draft: { ...draft, proposal: signVersions(draft.proposal) },
         effects: await listEffects(this.#parts, draft, call),
       };
-    if (!options.dryRun) await writer.propose(async () => (draft = await drafter.draft()));
+    if (!options.dryRun) await this.#plainKeys.propose(async () => (draft = await drafter.draft()));
     if (!draft)
       return { kind: 'unchanged', layers: drafter.edits.flatMap((edit) => table.getCurrent(edit) ?? []) };
 

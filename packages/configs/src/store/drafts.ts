@@ -33,8 +33,6 @@ export type Intent = Authorship & {
 
 export const createChangeId = (prng: Prng): string => prng.uint64().toString(16).padStart(16, '0');
 
-export { abridgeFields } from '../worker/comparisons.ts';
-
 /** Drafts one request's change, and drafts it again if its layers move before it is written. */
 export class Drafter {
   /** The edits of the latest draft, also those that change nothing. */
@@ -117,7 +115,7 @@ export class Drafter {
     const { table } = this.#parts;
     const current = table.getCurrent(edit);
     const head = table.getHead(edit);
-    if (table.findOpen(edit) || head?.invalid || this.#isHidden(edit)) return false;
+    if (table.findOpen(edit) || this.#isHidden(edit)) return false;
 
     const isOwned = !edit.applied || head?.applied === current?.sourceHash;
     const isAsSecret = !current || Boolean(current.secret) === edit.secret;

@@ -34,9 +34,9 @@ export function getVersion(history: readonly Version[], id: LayerId, number: num
   throw new KvError('NOT_FOUND', { detail: `${describeLayer(id)} has no version ${number}: ${kept}` });
 }
 
-/** Throws UNPROCESSABLE for a version whose text is broken. */
+/** Throws UNPROCESSABLE for a broken text that 1.0.0-rc.3 has kept. */
 export function requireValid(version: Version): Version {
-  if (version.state !== 'invalid') return version;
+  if (version.deleted || version.hash !== undefined) return version;
   const detail = `version ${version.version} of ${describeLayer(version)} has no value: ${version.reason}`;
   throw new KvError('UNPROCESSABLE', { detail });
 }

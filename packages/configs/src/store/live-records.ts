@@ -1,5 +1,6 @@
 /** The decoded keys under `LIVE_PREFIX`, and what follows from them. It knows no store and no clock. */
 import { utf8Text } from '@muster/base';
+import { isOnlyAdopted } from '@muster/contract';
 import type { KeyValue } from '@muster/kv';
 import { DRY_RUN_PROGRESS, isOpen, type Progress } from '../progress/progress.ts';
 import { applyFuses } from './fuses.ts';
@@ -21,7 +22,7 @@ import {
 
 /** What some revisions have moved. */
 export type News = {
-  /** The keys of the layers that have another promoted or invalid version, or whose change has moved. */
+  /** The keys of the layers that have another promoted version, or whose change has moved. */
   readonly layers: ReadonlySet<string>;
   /** The changes that began or moved. */
   readonly changes: readonly Change[];
@@ -65,6 +66,24 @@ export class LiveRecords {
 
   getLayer(id: LayerId): Layer | undefined {
     return this.names.get(id.name)?.get(getScope(id));
+  }
+
+  /** Returns the version that was promoted last, which may be a deletion. A name that 1.0.0-rc.3 has only adopted is a plain key, and has none. */
+  getPromoted(id: LayerId): Version | undefined {
+    return this.#findPromoted(this.getLayer(id));
+  }
+
+  /** Works like `getPromoted`, for all layers of a name. */
+  listPromoted(name: string): Version[] {
+    return [...(this.names.get(name)?.values() ?? [])].flatMap((layer) => this.#findPromoted(layer) ?? []);
+  }
+
+  #findPromoted(layer: Layer | undefined): Version | undefined {
+    const version = getLastPromoted(layer);
+    if (!version || !isOnlyAdopted(version, layer?.head)) return version;
+
+    const layers = [...(this.names.get(version.name)?.values() ?? [])];
+    return layers.some((other) => other !== layer && getLastPromoted(other)) ? version : undefined;
   }
 
   /** Takes a key's new state. A deleted key has the version 0. */
@@ -150,7 +169,7 @@ export class LiveRecords {
     else this.#fuses.delete(path);
   }
 
-  /** Direct writes have no progress, and make no `Change`. */
+  /** What the servers have found in keys has no progress, and makes no `Change`. */
   #joinChange(id: string): Change | undefined {
     const proposal = this.proposals.get(id);
     const stored = this.#progress.get(id);
@@ -222,12 +241,10 @@ export class LiveRecords {
   }
 }
 
-/** Returns the version that was promoted last, which may be a deletion. */
-export const getPromoted = (layer: Layer | undefined) => layer?.promoted ?? layer?.head?.current;
+const getLastPromoted = (layer: Layer | undefined) => layer?.promoted ?? layer?.head?.current;
 
-/** Readers are told of a promoted version, and also of a direct write that is no JSON. */
-const identifyState = (layer: Layer | undefined) =>
-  `${getPromoted(layer)?.version} ${layer?.head?.invalid?.version}`;
+/** A version that was only adopted comes into use when its layer is first published, which 1.0.0-rc.3 may also do by a refused change. */
+const identifyState = (layer: Layer | undefined) => `${getLastPromoted(layer)?.version} ${layer?.head?.hasCopies}`;
 
 function splitLayerKey(key: string): [scope: string, name: string] {
   const at = key.indexOf('/');

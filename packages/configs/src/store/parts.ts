@@ -1,11 +1,10 @@
 import type { ConfigWorker } from '../worker/config-worker.ts';
 import type { ConfigAccess } from './access.ts';
-import type { LayerId } from './layer-id.ts';
 import type { MergedValues } from './merged-values.ts';
 import type { OwnStore } from './own-store.ts';
 import type { ConfigTable } from './table.ts';
 import type { Texts } from './texts.ts';
-import type { ConfigWriter } from './writer.ts';
+import type { ConfigWriter, Draft } from './writer.ts';
 
 /** The parts of one server's store of configurations. */
 export type StoreParts = {
@@ -18,13 +17,14 @@ export type StoreParts = {
   readonly worker: ConfigWorker;
 };
 
-/** What the store needs from the follower of the keys `config/NAME`. See `DirectWrites`. */
+/** Keeps configurations and the plain keys under `config/` apart. */
 export interface PlainKeys {
-  reach(
-    names: readonly string[],
-    keyRevisions: readonly number[],
-    revision: number,
-  ): Promise<void> | undefined;
-  catchUp(ids: readonly LayerId[]): Promise<void>;
-  flush(): Promise<void>;
+  /** Resolves when the table has what 1.0.0-rc.2 stored for these names, or for all. */
+  awaitImport(names?: readonly string[]): Promise<void>;
+  /** Rejects with INVALID_CONFIG if one of these names, for which a reader has found no layer, is a plain key. */
+  refuseToRead(names: readonly string[]): Promise<void>;
+  /** Rejects with CONFLICT if a draft would leave a name both a configuration and a plain key. */
+  check(draft: Draft): Promise<void>;
+  /** Works like `ConfigWriter.propose`, after `check`. What a plain key held becomes a version before a draft takes its name. */
+  propose(plan: () => Promise<Draft | undefined>): Promise<void>;
 }

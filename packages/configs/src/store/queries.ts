@@ -60,16 +60,17 @@ export class ConfigQueries {
     const { table, access, values } = this.#parts;
     const guessed = table.select(selection);
     // The guess may name a layer that is gone.
-    const { header, keyRevisions } = await access
+    const header = await access
       .checkValue(selection, guessed, call)
       .catch((error) => this.#ifLayersMoved(selection, guessed, error, call));
 
     await table.sync(header);
-    await this.#plainKeys.reach(selection.names, keyRevisions, header.revision ?? 0);
+    await this.#plainKeys.awaitImport(selection.names);
     const value = await values.resolve(selection);
 
     // The permission may have been revoked before a change that came after the check.
     if (!areSame(value.layers, guessed)) await access.checkValue(selection, value.layers, call);
+    await this.#plainKeys.refuseToRead(selection.names.filter((name) => !value.layers.some((layer) => layer.name === name)));
     return { header, value };
   }
 
@@ -114,7 +115,7 @@ export class ConfigQueries {
 
   async listVersions(id: LayerId, call: CallOptions): Promise<ConfigHistory> {
     const history = await this.#readHistory(id, call);
-    const current = findPromoted(history);
+    const current = this.#parts.table.getPromoted(id) && findPromoted(history);
     return { versions: history.map((version) => toConfigVersion(version, version === current)).reverse() };
   }
 
@@ -173,7 +174,7 @@ export class ConfigQueries {
     const { all, prefix = '', after = '', limit = PAGE_NAMES } = query;
     await access.checkLogin(call);
     await table.sync();
-    await this.#plainKeys.flush();
+    await this.#plainKeys.awaitImport();
 
     const scopes = new Set(listLayers({ ...query, names: [''] }).map(getScope));
     const isListed = (id: LayerId) => all || scopes.has(getScope(id));
@@ -225,7 +226,8 @@ export class ConfigQueries {
 
   async #begin(ids: readonly LayerId[], call: CallOptions): Promise<void> {
     await this.#parts.access.checkHistory(ids, call);
-    await this.#plainKeys.catchUp(ids);
+    await this.#parts.table.sync();
+    await this.#plainKeys.awaitImport(ids.map(({ name }) => name));
   }
 
   async #readHistory(id: LayerId, call: CallOptions): Promise<Version[]> {

@@ -1,5 +1,4 @@
 /** What is stored under `/muster-configs/`. docs/reference/configuration.md describes the format. */
-import { createHash } from 'node:crypto';
 import { groupBy, isObject, orElse, toSpan, utf8, utf8Text } from '@muster/base';
 import {
   CONFIG_RECORDS_PREFIX,
@@ -10,7 +9,6 @@ import {
 } from '@muster/contract';
 import type { RequestOp } from '@muster/kv';
 import type { Progress } from '../progress/progress.ts';
-import { toCanonicalJson } from '../values/index.ts';
 import { type LayerId, toLayerKey } from './layer-id.ts';
 
 /** The author of a version or a change, and the reason for it. */
@@ -38,7 +36,7 @@ export type Version = LayerId &
     readonly deleted?: true | undefined;
     readonly secret?: true | undefined;
     readonly format?: ConfigFormat | undefined;
-    /** Equal values have equal hashes, however they are written. An invalid text has none. */
+    /** Equal values have equal hashes, however they are written. A broken text that 1.0.0-rc.3 has kept has none. */
     readonly hash?: string | undefined;
     /** The hash of the format and the text as written. */
     readonly sourceHash?: string | undefined;
@@ -56,13 +54,13 @@ export type Version = LayerId &
     readonly fields?: ConfigFields | undefined;
     /** `apply` wrote the version. */
     readonly applied?: true | undefined;
-    /** The revision of the direct write that the version was made from. */
+    /** The revision of `config/NAME`, if the version was found in that key and not published. */
     readonly revision?: number | undefined;
-    /** The version was made before a server looked after its name, so it causes no event. */
+    /** The version was there before its name became a configuration, so it causes no event. */
     readonly imported?: true | undefined;
-    /** The key `config/NAME@N` was there before the version. */
+    /** It was imported from the key `config/NAME@N`. */
     readonly copied?: true | undefined;
-    /** A direct write has left the text as it was. This is noted in the head, and is no version. */
+    /** The key held a text that the layer has already. This is noted in the head, and is no version. */
     readonly repeats?: true | undefined;
     /** The services that read it, each as `NS/SERVICE`, for its event. */
     readonly services?: readonly string[] | undefined;
@@ -88,9 +86,9 @@ export type Head = LayerId & {
   readonly keyRevision: number;
   /** The writes of `config/NAME` up to this revision are accounted for. */
   readonly seenRevision: number;
-  /** The version whose broken text `config/NAME` holds. */
-  readonly invalid?: Pick<Version, 'version' | 'sourceHash' | 'reason'> | undefined;
-  /** Versions are copied to `config/NAME@N`. A key that was only ever written directly gets no such neighbours. */
+  /** 1.0.0-rc.3 has left a broken text in `config/NAME`. It is absent once the key is restored. */
+  readonly invalid?: object | undefined;
+  /** The layer has been published. 1.0.0-rc.3 named the field, because it then copied the versions to `config/NAME@N`. */
   readonly hasCopies?: true | undefined;
 };
 
@@ -102,7 +100,7 @@ export type Proposal = Authorship & {
   readonly id: string;
   /** The time of its writing, in ISO 8601. */
   readonly startedAt: string;
-  /** The new versions. Only direct writes give a layer more than one. */
+  /** The new versions. Only an import gives a layer more than one. */
   readonly layers: readonly Version[];
   /** The open changes that this one has ended. */
   readonly replaces?: readonly string[] | undefined;
@@ -194,7 +192,7 @@ export function endVersions(
   { state, reason, affected = [], sequence }: Outcome,
 ): Version[] {
   const byName = groupBy(affected, ({ name }) => name);
-  return layers.map((version) => ({
+  return layers.map(renameState).map((version) => ({
     ...version,
     ...(!version.state && { state, reason }),
     services: byName.get(version.name)?.map(({ ns, service }) => `${ns}/${service}`),
@@ -203,6 +201,10 @@ export function endVersions(
 }
 
 export const isPromoted = ({ state, repeats }: Version) => state === 'promoted' && !repeats;
+
+/** 1.0.0-rc.3 had a state of its own for a broken text in `config/NAME`. */
+export const renameState = (version: Version): Version =>
+  (version.state as string) === 'invalid' ? { ...version, state: 'refused' } : version;
 
 /** Returns `undefined` for a deletion. */
 export const ifExists = (version: Version | undefined) => (version?.deleted ? undefined : version);
@@ -214,9 +216,3 @@ export function findFallback(
 ): number | undefined {
   return previous?.deleted || previous?.sourceHash === sourceHash ? previous?.fallback : previous?.version;
 }
-
-const hashText = (text: string): string => createHash('sha256').update(text).digest('base64url').slice(0, 22);
-
-export const hashValue = (json: string): string => hashText(toCanonicalJson(json));
-
-export const hashSource = (format: ConfigFormat, text: string): string => hashText(`${format}\n${text}`);

@@ -1,18 +1,19 @@
 /** Carries the versions of changes that have ended into their layers' heads, histories and copies. Repeating a part does no harm. */
 import { equalBytes, groupBy, toSpan, utf8 } from '@muster/base';
-import { configVersionsPrefix, encodeConfigVersion, ifModRevision } from '@muster/contract';
+import { configVersionsPrefix, ifModRevision } from '@muster/contract';
 import type { KeyValue, RequestOp } from '@muster/kv';
 import { isDefaultLayer, type LayerId, toLayerId, toLayerKey } from './layer-id.ts';
 import { alone, cut, type OwnStore, toPlainKey, type Unit } from './own-store.ts';
-import { readPlainValue } from './plain-value.ts';
 import {
   decodeRecord,
   type Head,
+  ifExists,
   isPromoted,
   OWN_REVISION,
   put,
   putRecord,
   remove,
+  renameState,
   toHistorySpan,
   toLiveKey,
   toTextsPrefix,
@@ -20,30 +21,27 @@ import {
   type Version,
 } from './records.ts';
 import type { ConfigTable } from './table.ts';
-import type { Texts } from './texts.ts';
+import type { Text, Texts } from './texts.ts';
 
 /** The bounds of a layer's history. The current version and the target of a rollback stay in any case. */
 export const HISTORY = { versions: 100, bytes: 16 * 1024 * 1024 };
-/** A larger key `config/NAME@N` would not fit into a request, and is left out. */
-const COPY_BYTES_MAX = 1400 * 1024;
 /** This many layers are planned at a time, and this many keys that may be large are read in one call. */
 const LAYERS = { planned: 120, read: 30 };
+const WHITE_SPACE = utf8(' \t\r\n');
 
 type Parts = { readonly store: OwnStore; readonly table: ConfigTable; readonly texts: Texts };
 
 /** What the settling of one layer depends on. */
 type Facts = {
   readonly head: Head;
-  /** The layer had no head, so nobody has accounted for its key. */
-  readonly isNew: boolean;
   /** The ended versions, the oldest first. */
   readonly ended: readonly Version[];
   /** The stored versions, if some of them may have to go. */
   readonly history: readonly Version[] | undefined;
   /** The key `config/NAME`, if it exists and may have to be written. */
   readonly plain: KeyValue | undefined;
-  /** The values of the promoted versions of a default layer that is no secret, by their numbers. */
-  readonly values: ReadonlyMap<number, string>;
+  /** The text of the version that will be current, if the key may have to be written and that is no secret. */
+  readonly text: Text | undefined;
 };
 
 /** Yields the writes for some layers at a time. */
@@ -54,7 +52,7 @@ export async function* planSettling(parts: Parts, versions: readonly Version[]):
 }
 
 export function decodeHistory(kvs: readonly KeyValue[]): Version[] {
-  return kvs.flatMap(({ value }) => decodeRecord<Version>(value) ?? []);
+  return kvs.flatMap(({ value }) => decodeRecord<Version>(value) ?? []).map(renameState);
 }
 
 async function gatherFacts({ store, table, texts }: Parts, layers: readonly Version[][]): Promise<Facts[]> {
@@ -62,13 +60,13 @@ async function gatherFacts({ store, table, texts }: Parts, layers: readonly Vers
     const id = versions[0] as Version;
     const head = table.getHead(id);
     const ended = versions.toSorted((a, b) => a.version - b.version);
-    return { head: head ?? createHead(id), isNew: !head, ended };
+    return { head: head ?? createHead(id), ended };
   });
   // A layer's head is written last, so it shows whether an earlier attempt has finished the layer.
   const open = known.filter(({ head, ended }) => head.sequence !== ended[0]?.sequence);
 
   const toTrim = open.filter(({ head, ended }) => mayOutgrow(head, ended));
-  const toCopy = open.filter(({ head, ended }) => isDefaultLayer(head) && ended.some(writesKey));
+  const toCopy = open.filter(({ head, ended }) => writesKey(head, ended));
   const [histories, plains] = await Promise.all([
     store.readAll(
       toTrim.map(({ head }) => toHistorySpan(head)),
@@ -80,13 +78,9 @@ async function gatherFacts({ store, table, texts }: Parts, layers: readonly Vers
     ),
   ]);
 
-  const loadValues = async (ended: readonly Version[]) => {
-    const copied = ended.filter((version) => isDefaultLayer(version) && hasCopy(version));
-    return new Map(
-      await Promise.all(
-        copied.map(async (version) => [version.version, (await texts.load(version)).json] as const),
-      ),
-    );
+  const loadText = (layer: (typeof open)[number]) => {
+    const current = toCopy.includes(layer) ? ifExists(findCurrent(layer.head, layer.ended)) : undefined;
+    return current && !current.secret ? texts.load(current) : undefined;
   };
   return Promise.all(
     open.map(async (layer) => {
@@ -96,7 +90,7 @@ async function gatherFacts({ store, table, texts }: Parts, layers: readonly Vers
         ...layer,
         history: history && decodeHistory(history),
         plain,
-        values: await loadValues(layer.ended),
+        text: await loadText(layer),
       };
     }),
   );
@@ -106,10 +100,23 @@ function createHead(id: LayerId): Head {
   return { ...toLayerId(id), last: 0, kept: { count: 0, bytes: 0 }, keyRevision: 0, seenRevision: 0 };
 }
 
-const hasCopy = (version: Version) => isPromoted(version) && !version.deleted && !version.secret;
-/** The key of a direct write is left as it is, unless it holds a secret. */
-const writesKey = (version: Version) =>
-  version.revision === undefined ? isPromoted(version) : version.secret === true;
+const findCurrent = (head: Head, ended: readonly Version[]) => ended.findLast(isPromoted) ?? head.current;
+
+/** A promotion writes the key. What was found in the key stays there, unless it is refused as a copy or is a secret. */
+function writesKey(head: Head, ended: readonly Version[]): boolean {
+  const hasCopy = ifExists(findCurrent(head, ended)) !== undefined;
+  const isDue = (version: Version) =>
+    version.revision === undefined ? isPromoted(version) : version.secret || (hasCopy && version.state === 'refused');
+  return isDefaultLayer(head) && ended.some(isDue);
+}
+
+/** Whether a key's value is this text or its JSON. A pipe from `ctl get` adds a line break, which does not count. */
+export function holdsText(value: Uint8Array, { source, json }: Text): boolean {
+  const bytes = (text: string) => utf8(text.trimEnd());
+  const end = value.findLastIndex((byte) => !WHITE_SPACE.includes(byte)) + 1;
+  return [source, json].some((text) => equalBytes(bytes(text), value.subarray(0, end)));
+}
+
 const sumBytes = (versions: readonly Version[]) => versions.reduce((sum, { bytes = 0 }) => sum + bytes, 0);
 
 function mayOutgrow({ kept, current }: Head, ended: readonly Version[]): boolean {
@@ -134,7 +141,7 @@ function settleLayer(facts: Facts): Unit[] {
   };
 
   return [
-    ...added.flatMap((version) => putVersion(version, head, facts).map(alone)),
+    ...added.map((version) => alone(putRecord(toVersionKey(version, version.version), version))),
     ...dropped.map((version) => ({ ops: removeVersion(version, head) })),
     putHead({ ...head, kept }, facts),
   ];
@@ -142,18 +149,16 @@ function settleLayer(facts: Facts): Unit[] {
 
 function advanceHead(head: Head, ended: Version): Head {
   const { fields: _fields, services: _services, ...current } = ended;
-  const { version, revision, sequence, sourceHash, reason } = ended;
-  const isDirect = revision !== undefined;
-  const seen = isDirect && { keyRevision: ended.deleted ? 0 : revision, seenRevision: revision };
-  if (ended.repeats)
-    return { ...head, ...seen, sequence, invalid: ended.state === 'invalid' ? head.invalid : undefined };
+  const { version, revision, sequence, sourceHash } = ended;
+  const isFound = revision !== undefined;
+  const seen = isFound && { keyRevision: ended.deleted ? 0 : revision, seenRevision: revision };
+  if (ended.repeats) return { ...head, ...seen, sequence };
 
-  const hasCopies = head.hasCopies ?? ended.copied ?? (isDirect ? undefined : true);
-  const next = { ...head, ...seen, sequence, last: Math.max(head.last, version), hasCopies };
-  if (ended.state === 'invalid') return { ...next, invalid: { version, sourceHash, reason } };
+  const next = { ...head, ...seen, sequence, last: Math.max(head.last, version) };
   if (!isPromoted(ended)) return next;
 
-  return { ...next, current, ...(ended.applied && { applied: sourceHash, owner: ended.owner }), invalid: undefined };
+  const hasCopies = isFound ? (head.hasCopies ?? ended.copied) : true;
+  return { ...next, current, hasCopies, applied: ended.applied ? sourceHash : head.applied };
 }
 
 /** Chooses the versions that a history has no room for. `all` has the oldest first. */
@@ -179,45 +184,33 @@ function findSurplus(all: readonly Version[], current: Version | undefined): Ver
   return surplus;
 }
 
-const toCopyKey = ({ name, version }: Version) => utf8(`${configVersionsPrefix(name)}${version}`);
-
-function putVersion(version: Version, head: Head, { values }: Facts): RequestOp[] {
-  const record = putRecord(toVersionKey(version, version.version), version);
-  const text = values.get(version.version);
-  if (text === undefined || !head.hasCopies || version.copied || head.current?.secret) return [record];
-
-  const { by, at, note, restores } = version;
-  const copy = utf8(encodeConfigVersion({ number: version.version, text, by, at, note, restores }));
-  return copy.length > COPY_BYTES_MAX ? [record] : [record, put(toCopyKey(version), copy)];
-}
-
 function removeVersion(version: Version, head: Head): RequestOp[] {
   return [
     remove({ key: toVersionKey(version, version.version) }),
     ...(version.textId ? [remove(toSpan(toTextsPrefix(version.textId)))] : []),
-    ...(isDefaultLayer(head) && head.hasCopies ? [remove({ key: toCopyKey(version) })] : []),
+    ...(isDefaultLayer(head) && head.hasCopies ? [remove({ key: toFormerCopyKey(version) })] : []),
   ];
 }
 
-/** `config/NAME` is written only together with its head, which tells that write from a direct one. */
-function putHead(head: Head, facts: Facts): Unit {
-  const headKey = toLiveKey('heads', toLayerKey(head));
-  const { plain, ended, values, isNew } = facts;
-  if (!isDefaultLayer(head) || !ended.some(writesKey)) return alone(putRecord(headKey, head));
+/** Earlier releases have copied each version to this key. */
+const toFormerCopyKey = ({ name, version }: Version) => utf8(`${configVersionsPrefix(name)}${version}`);
 
+/** `config/NAME` is written only together with its head, which tells that write from anybody else's. */
+function putHead(settled: Head, { head: before, plain, ended, text }: Facts): Unit {
+  const headKey = toLiveKey('heads', toLayerKey(settled));
+  if (!writesKey(before, ended)) return alone(putRecord(headKey, settled));
+
+  const head = { ...settled, invalid: undefined };
   const key = toPlainKey(head.name);
   const keyRevision = plain?.modRevision ?? 0;
   const copies = head.current?.secret ? [remove(toSpan(configVersionsPrefix(head.name)))] : [];
-  // A direct write that is not adopted yet came at the same time as this change, and will become the next version.
-  const isOverwritten = isNew
-    ? plain && !readPlainValue(plain.value).reason
-    : keyRevision !== head.keyRevision;
-  if (isOverwritten) return { ops: [putRecord(headKey, head), ...copies] };
+  // Somebody has written past the guard. `plain-keys/repair.ts` keeps that as a version before it restores the key.
+  const wouldLose = plain ? !(text && holdsText(plain.value, text)) : ifExists(before.current) && text;
+  if (keyRevision !== head.keyRevision && wouldLose) return { ops: [putRecord(headKey, head), ...copies] };
 
-  const json = values.get(head.current?.version ?? 0);
-  const value = json === undefined ? undefined : utf8(json);
+  const value = text && utf8(text.json);
   const isSame = plain && value ? plain.lease === 0n && equalBytes(plain.value, value) : !plain && !value;
-  if (isSame) return { ops: [putRecord(headKey, head), ...copies] };
+  if (isSame) return { ops: [putRecord(headKey, { ...head, keyRevision }), ...copies] };
 
   const written = { ...head, keyRevision: value ? OWN_REVISION : 0, seenRevision: OWN_REVISION };
   const ops = [putRecord(headKey, written), value ? put(key, value) : remove({ key }), ...copies];

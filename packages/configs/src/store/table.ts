@@ -4,7 +4,7 @@ import type { ResponseHeader, WatchBatch } from '@muster/kv';
 import { listKeys, type Position, Reflector } from '@muster/registry';
 import { follow } from './follow.ts';
 import { type LayerId, listLayers, type Selection, toLayerKey } from './layer-id.ts';
-import { getPromoted, LiveRecords, type News } from './live-records.ts';
+import { LiveRecords, type News } from './live-records.ts';
 import type { OwnStore } from './own-store.ts';
 import { type Change, type Head, ifExists, LIVE_PREFIX, MARKER_KEY, type Version } from './records.ts';
 
@@ -100,7 +100,7 @@ export class ConfigTable {
 
   /** Works like `getCurrent`, but also returns a deletion. */
   getPromoted(id: LayerId): Version | undefined {
-    return getPromoted(this.records.getLayer(id));
+    return this.records.getPromoted(id);
   }
 
   getHead(id: LayerId): Head | undefined {
@@ -114,8 +114,7 @@ export class ConfigTable {
 
   /** Lists the promoted versions of a name's layers in all namespaces. */
   listVersions(name: string): Version[] {
-    const layers = [...(this.records.names.get(name)?.values() ?? [])];
-    return layers.flatMap((layer) => ifExists(getPromoted(layer)) ?? []);
+    return this.records.listPromoted(name).filter(({ deleted }) => !deleted);
   }
 
   /** Lists the versions that open changes have for a name's layers. */
@@ -126,6 +125,11 @@ export class ConfigTable {
     });
   }
 
+  /** Whether a name has a layer, or an open change of one. */
+  isConfig(name: string): boolean {
+    return this.listVersions(name).length > 0 || this.listCandidates(name).length > 0;
+  }
+
   /** A name is a secret from the offer that marks it until all its layers are deleted. */
   isSecret(name: string): boolean {
     const isMarked = ({ secret }: Version) => secret === true;
@@ -134,9 +138,7 @@ export class ConfigTable {
 
   /** Whether a name has no layer left, and one of those that were deleted was a secret. */
   isDeletedSecret(name: string): boolean {
-    const layers = [...(this.records.names.get(name)?.values() ?? [])];
-    const isGone = this.listVersions(name).length === 0 && this.listCandidates(name).length === 0;
-    return isGone && layers.some((layer) => getPromoted(layer)?.secret);
+    return !this.isConfig(name) && this.records.listPromoted(name).some(({ secret }) => secret);
   }
 
   /** Lists the versions that a reader's value is merged from, the lowest first. With `change`, that is the value after its promotion. */
@@ -170,11 +172,11 @@ export class ConfigTable {
     return this.getChange(this.records.getLayer(id)?.latest?.id ?? '');
   }
 
-  /** Works like `findLatest`, but leaves out a change that is done if a direct write has followed it. */
+  /** Works like `findLatest`, but leaves out a change that is done if 1.0.0-rc.3 has adopted a later write of the key. */
   findNewest(id: LayerId): Change | undefined {
     const change = this.findLatest(id);
     const version = change && findCandidate(change, id)?.version;
-    const isOvertaken = change?.progress.done && (this.getHead(id)?.last ?? 0) > (version ?? 0);
+    const isOvertaken = change?.progress.done && (this.getPromoted(id)?.version ?? 0) > (version ?? 0);
     return isOvertaken ? undefined : change;
   }
 

@@ -2,7 +2,7 @@
  * Makes all writes of heads and changes. Each transaction compares and puts the marker, so it was planned on exactly the state that
  * it changes, whichever servers write. A change ends with one put, and is then settled, in that transaction if it is small enough.
  */
-import { backoffDelayMs, compareBytes, sleep, toSpan } from '@muster/base';
+import { backoffDelayMs, sleep, toSpan } from '@muster/base';
 import { formatEpoch, ifModRevision, KvError } from '@muster/contract';
 import type { Compare, RequestOp, ResponseHeader } from '@muster/kv';
 import { endProgress } from '../progress/plan.ts';
@@ -46,7 +46,7 @@ export type Draft = {
   readonly proposal: Proposal;
   /** The texts of its versions, by their ids. */
   readonly texts: ReadonlyMap<string, Text>;
-  /** Direct writes have none: they are promoted as they are written. */
+  /** What the servers have found in keys has none, because its versions have ended already. */
   readonly progress?: Progress | undefined;
   /** The open changes that it ends. */
   readonly replaced: readonly Change[];
@@ -97,9 +97,7 @@ export class ConfigWriter {
       const draft = await plan();
       if (!draft) return undefined;
 
-      const reason = draft.progress
-        ? `replaced by the change ${draft.proposal.id}`
-        : 'replaced by a direct write of the key';
+      const reason = `replaced by the change ${draft.proposal.id}`;
       const wallMs = this.#parts.store.clock.wallMs();
       const end = (change: Change) => ({
         change,
@@ -248,7 +246,7 @@ export class ConfigWriter {
     const key = toLiveKey('staging', id);
     const claim = staged.has(id) ? [{ ops: [remove({ key })], compare: [ifPresent(key)] }] : [];
 
-    // Direct writes that are settled at once need no record.
+    // Findings that are settled at once need no record.
     const settling = await this.#planSmallSettling(ends);
     const kept = draft?.progress ? [{ ops: record }] : [];
     const atOnce = settling && pack([common, ...claim, ...texts, ...kept, ...settling]);
@@ -303,8 +301,8 @@ export class ConfigWriter {
         if (revision === undefined) return false;
       }
 
-    const direct = attempt.marker.unsettled.filter(({ id }) => !table.getChange(id));
-    const ops = direct.map(({ id }) => remove({ key: toLiveKey('changes', id) }));
+    const findings = attempt.marker.unsettled.filter(({ id }) => !table.getChange(id));
+    const ops = findings.map(({ id }) => remove({ key: toLiveKey('changes', id) }));
     return (
       (await this.#send({ revision, marker: { ...attempt.marker, unsettled: [] } }, { ops })) !== undefined
     );
@@ -314,8 +312,7 @@ export class ConfigWriter {
   async #send({ marker, revision }: Attempt, { ops, compare = [] }: Unit): Promise<number | undefined> {
     const { succeeded, header } = await this.#parts.store.txn({
       compare: [ifModRevision(MARKER_KEY, revision), ...compare],
-      // Watchers of `config/` expect a key before its versions, as earlier releases wrote them.
-      ops: [putRecord(MARKER_KEY, marker), ...ops.toSorted((a, b) => compareBytes(getKey(a), getKey(b)))],
+      ops: [putRecord(MARKER_KEY, marker), ...ops],
     });
     return succeeded ? header.revision : undefined;
   }
@@ -337,11 +334,6 @@ export class ConfigWriter {
       remove({ key: toLiveKey('progress', id) }),
     ]);
   }
-}
-
-function getKey(op: RequestOp): Uint8Array {
-  if (op.type === 'put') return op.put.key;
-  return op.type === 'deleteRange' ? op.deleteRange.key : MARKER_KEY;
 }
 
 const ifPresent = (key: Uint8Array): Compare => ({ ...ifModRevision(key, 0), result: 'greater' });

@@ -6,6 +6,7 @@ import type { ConfigFormat } from '@muster/contract';
 import { mergeLayers, parseConfig, writeAsSpelled } from '../values/index.ts';
 import { compare, findOrigins, sampleOverrides, summarize } from './comparisons.ts';
 import { hashSource, hashValue } from './hashes.ts';
+import { readStoredValue } from './stored-value.ts';
 
 export const TASKS = {
   parse,
@@ -14,6 +15,7 @@ export const TASKS = {
   summarize,
   findOrigins,
   sampleOverrides,
+  readStoredValue,
 };
 
 async function parse(format: ConfigFormat, source: string) {

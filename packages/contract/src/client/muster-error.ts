@@ -14,8 +14,6 @@ export type ClientErrorCode =
   | 'CLOSED'
   /** The function in `auth.token` threw, returned no token, or has not answered. */
   | 'TOKEN_FAILED'
-  /** Neither the current configuration nor any earlier version matches the schema. */
-  | 'INVALID_CONFIG'
   /** The response does not follow the API contract. */
   | 'BAD_RESPONSE'
   /** The lock was not free within `wait`. */

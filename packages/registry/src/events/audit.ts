@@ -1,6 +1,5 @@
 /** Names and logs the authors of changes. A layer around `EtcdApi` covers the keys that stand-alone gateways and other clients write. */
-import { type Clock, equalBytes, type Log, LogThrottle, utf8, utf8Text } from '@muster/base';
-import { CONFIG_PREFIX } from '@muster/contract';
+import { equalBytes, type Log, utf8, utf8Text } from '@muster/base';
 import type { CallOptions, Compare, EtcdApi, RequestOp, TxnRequest, WithHeader } from '@muster/kv';
 import {
   type Author,
@@ -13,7 +12,6 @@ import {
 import { findAuthor } from '../store/instances.ts';
 
 export type AuditOptions = {
-  readonly clock: Clock;
   readonly log: Log<'info'>;
   /** Resolves with the user who makes a call, or with `undefined` if there are no users or it cannot tell. */
   readonly identify: (call: CallOptions) => Promise<string | undefined>;
@@ -22,11 +20,8 @@ export type AuditOptions = {
 /** `action` completes the log's message. */
 type Audited = { readonly action: string; readonly key: string; readonly author?: Author };
 
-/** A program that uses the store as it would etcd may write under `config/` at any rate. */
-const CONFIG_LINES = { lines: 100, periodMs: 10_000 };
 const KEY_BYTES_MAX = 512;
 const REGISTRY = utf8(REGISTRY_PREFIX);
-const CONFIG = utf8(CONFIG_PREFIX);
 const ACTIONS = {
   register: 'declared an instance',
   override: 'changed an override',
@@ -37,7 +32,6 @@ const ACTIONS = {
 /** Names the authors of changes, and logs their changes. The registry's writer calls it, and `auditWrites` does for all other writes. */
 export class Audit {
   readonly #options: AuditOptions;
-  readonly #throttle = new LogThrottle(CONFIG_LINES.lines, CONFIG_LINES.periodMs);
 
   constructor(options: AuditOptions) {
     this.#options = options;
@@ -57,9 +51,7 @@ export class Audit {
 
   /** Logs a write that names no author. */
   async logWrite(audited: Audited, call: CallOptions, revision: number | undefined): Promise<void> {
-    const { clock } = this.#options;
-    const skipped = audited.key.startsWith(CONFIG_PREFIX) ? this.#throttle.admit(clock.nowMs()) : {};
-    if (skipped) this.#log(audited, await this.describe(call), call, { revision, ...skipped });
+    this.#log(audited, await this.describe(call), call, { revision });
   }
 
   #log(
@@ -137,10 +129,9 @@ function findAudited(
   call: CallOptions,
   [first]: readonly Compare[] = [],
 ): Audited | undefined {
-  if (call.internal || !(startsWith(target.key, REGISTRY) || startsWith(target.key, CONFIG)))
+  if (call.internal || !startsWith(target.key, REGISTRY))
     return undefined;
   const key = abridgeKey(target.key);
-  if (key.startsWith(CONFIG_PREFIX)) return { action: 'changed a configuration', key };
   if (key.endsWith(OVERRIDE_SUFFIX) && !instanceOfKey(key)) return { action: ACTIONS.override, key };
   const { kind } = parseRoutingKey(key) ?? {};
   if (kind === 'lanes') return { action: 'changed whether lanes are allowed', key };

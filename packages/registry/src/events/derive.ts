@@ -200,7 +200,7 @@ function formatOverride({ reason: _, ...fields }: InstanceOverride = {}): string
 const formatFields = (fields: readonly (readonly [string, unknown])[]): string | undefined =>
   abridge(fields.map(([name, value]) => `${name}=${value}`).join(', ')) || undefined;
 
-/** The fields of a version's record that its event is made from. `revision` is that of a direct write. */
+/** The fields of a version's record that its event is made from. `revision` is that of a write of the key, which was refused. */
 type ConfigRecord = ConfigLayer &
   Omit<ConfigVersion, 'state'> &
   Required<Pick<RegistryEvent, 'state'>> &

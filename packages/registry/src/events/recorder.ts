@@ -340,7 +340,7 @@ function* deriveAll(batches: readonly Batch[], revision: number): Steps<Timed[]>
 }
 
 /**
- * Finds where the first events begin. The times of older changes are unknown, and direct writes under `config/` alone do not show that
+ * Finds where the first events begin. The times of older changes are unknown, and writes of keys under `config/` alone do not show that
  * anybody uses the store as a registry.
  */
 function skipBacklog(findings: readonly Timed[], startRevision: number, nowMs: number): readonly Timed[] {

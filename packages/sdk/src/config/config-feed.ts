@@ -27,7 +27,7 @@ export type ConfigStep = ConfigValue & {
   /** An answer names the step by this. */
   readonly tag: string;
   readonly step: 'take' | 'offer' | 'keep';
-  /** Why the reader is to keep its value, or why the newest version is not usable. */
+  /** Why the reader is to keep its value. */
   readonly reason?: string | undefined;
   /** Whether the answers are to say `uncounted`. */
   readonly needsEvidence?: boolean | undefined;

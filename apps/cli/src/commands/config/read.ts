@@ -3,7 +3,7 @@
 import { printable, printableLines } from '@muster/base';
 import type { ConfigOrigins, ConfigVersion } from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
-import type { RegistryClient } from '../../client/registry.ts';
+import { findProblem, type RegistryClient } from '../../client/registry.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import {
   describeAuthor,
@@ -114,10 +114,15 @@ async function readTexts(registry: RegistryClient, layer: Layer, versions: reado
   const origins = await findBody(registry, configs.layers(layer));
   if (!origins || origins.secret) return texts;
 
-  const left = versions.filter(({ deleted, state }) => !deleted && state !== 'invalid').values();
+  // A text that was found in the key may have no value.
+  const readText = (version: number) =>
+    findBody(registry, configs.get(layer, { version })).catch((error) =>
+      findProblem(error)?.code === 'UNPROCESSABLE' ? undefined : Promise.reject(error),
+    );
+  const left = versions.filter(({ deleted }) => !deleted).values();
   await inParallel(CONCURRENCY, async () => {
     for (const { version } of left)
-      texts.set(version, await findBody(registry, configs.get(layer, { version })));
+      texts.set(version, await readText(version));
   });
   return texts;
 }

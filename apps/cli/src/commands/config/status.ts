@@ -69,7 +69,7 @@ export const showStatus: Run<typeof STATUS_FLAGS> = async (call) => {
 
   if (call.printer.format !== 'json') {
     const history = await findBody(registry, configs.history(layer));
-    const lines = [...summarize(layer, rollout, list), ...describeBrokenWrite(history?.versions[0])];
+    const lines = [...summarize(layer, rollout, list), ...describeUndoneWrite(history?.versions[0], rollout)];
     for (const line of lines) call.io.err(`${printable(line)}\n`);
   }
   const head = ['READER', 'SERVICE', 'NAMESPACE', 'VERSION', 'STATE', 'REASON'];
@@ -92,10 +92,10 @@ function summarize(layer: Layer, rollout: ConfigRollout | undefined, list: Confi
   ];
 }
 
-function describeBrokenWrite(newest: ConfigVersion | undefined): string[] {
-  if (newest?.state !== 'invalid') return [];
-  const what = `version ${newest.version} was written to the key directly and is invalid`;
-  return [`Warning: ${what}, so readers keep the value before it: ${newest.reason}`];
+/** Only a write of the key is refused without a change. */
+function describeUndoneWrite(newest: ConfigVersion | undefined, rollout: ConfigRollout | undefined): string[] {
+  const isOfChange = rollout?.layers.some(({ version }) => version === newest?.version);
+  return newest?.state === 'refused' && !isOfChange ? [`Warning: version ${newest.version} is refused: ${newest.reason}`] : [];
 }
 
 function describeLatest({ name, ns, lane }: Layer, rollout: ConfigRollout): string {

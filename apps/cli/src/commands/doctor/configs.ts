@@ -22,6 +22,7 @@ import { describeReader, type Layer, toScopeFlags } from '../../print/config-wor
 import { errorText } from '../../process/failure.ts';
 import { readState } from '../access/apply.ts';
 import { listConfigs } from '../config/layer.ts';
+import { checkPlainKeys } from './plain-keys.ts';
 import { ask, type Check, findClient, type Remark, type Survey } from './survey.ts';
 
 /** Each kind of finding names at most this many configurations or services. */
@@ -65,7 +66,7 @@ export const checkConfigs: Check = async (survey) => {
   try {
     const registry = await survey.call.connectRegistry();
     const summaries = await listConfigs(registry, { all: true });
-    return [...(await checkReaders(registry, summaries)), ...(await checkRoles(survey, client, summaries))];
+    return [...(await checkReaders(registry, summaries)), ...(await checkRoles(survey, client, summaries)), ...(await checkPlainKeys(survey, client, summaries))];
   } catch (error) {
     return [{ reason: `The configurations cannot be read: ${errorText(error)}.` }];
   }

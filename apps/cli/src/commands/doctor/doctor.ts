@@ -75,15 +75,17 @@ function buildReport({ members }: Survey, results: readonly Result[]): View {
   const all = results.flatMap(({ check, remarks }) => remarks.map((remark) => ({ check, ...remark })));
   const findings = all.filter((remark) => 'problem' in remark);
   const skipped = all.filter((remark) => 'reason' in remark);
-  const passed = results.filter(({ remarks }) => remarks.length === 0).map(({ check }) => check);
+  const notes = all.filter((remark) => 'note' in remark);
+  const passed = results.filter(({ remarks }) => remarks.every((remark) => 'note' in remark)).map(({ check }) => check);
   const formatLine = (state: string, check: string, text = '') =>
     `${`${state.padEnd(13)}${check.padEnd(14)}${printable(text)}`.trimEnd()}\n`;
   return {
-    json: () => ({ findings, skipped, passed, versions }),
+    json: () => ({ findings, skipped, notes, passed, versions }),
     simple: () => [
       ...versions.map((build) => formatLine('version', `${printable(build.member)} `, formatBuild(build))),
       ...passed.map((check) => formatLine('ok', check)),
       ...skipped.map(({ check, reason }) => formatLine('not checked', check, reason)),
+      ...notes.map(({ check, note }) => formatLine('note', check, note)),
       ...findings.map(
         ({ check, problem, remedy }) =>
           formatLine('FOUND', check, problem) + formatLine('', '  remedy:', remedy),

@@ -1,16 +1,15 @@
 import { groupBy, printable, rawBytes, toSpan } from '@muster/base';
-import { CONFIG_HEADS_PREFIX, KvError } from '@muster/contract';
-import type { KeyValue } from '@muster/kv';
+import { CONFIG_HEADS_PREFIX, GrpcCode, KvError } from '@muster/contract';
+import type { KeyValue, RequestOp } from '@muster/kv';
 import { SCAN_LIMITS, scan } from '@muster/store-access';
 import type { EtcdClient } from '../../client/connect.ts';
 import { prefixRange } from '../../client/key-range.ts';
 import { watchMessages } from '../../client/watch-iterator.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import { canceledWatchText } from '../../print/kv-views.ts';
-import { badArgs, Failure, onlyArg } from '../../process/failure.ts';
+import { badArgs, errorText, Failure, onlyArg } from '../../process/failure.ts';
 import { connectDestination } from './destination.ts';
 import type { MIRROR_FLAGS } from './flags.ts';
-import { type Copy, HistoryFirst } from './history-first.ts';
 import { keepLastPerKey, toOperation } from './replay.ts';
 import { withRetries } from './retries.ts';
 import { findLostLayer, isCopied } from './server-keys.ts';
@@ -93,7 +92,7 @@ async function refuseLostLayers(mirror: Mirror, prefix: string): Promise<void> {
     const [layer] = listLostLayers(mirror, kvs);
     if (layer === undefined) continue;
     throw new Failure(
-      `a mirror copies no secrets and no layers of other namespaces, such as the configuration ${layer}: restore a snapshot ` +
+      `a mirror copies no configurations, such as ${layer}: restore a snapshot ` +
         'instead, or add --skip-config-layers and write them at the destination with config apply',
     );
   }
@@ -101,33 +100,35 @@ async function refuseLostLayers(mirror: Mirror, prefix: string): Promise<void> {
 
 /** Copies all keys page by page at one revision, and returns that revision. */
 async function copyAll(mirror: Mirror, { flags }: MirrorCall): Promise<number> {
-  const { source, target, signal } = mirror;
+  const { source, signal } = mirror;
   let revision = 0;
   const span = prefixRange(flags.prefix);
-  const order = new HistoryFirst();
-  const putAll = async (copies: readonly Copy[]) => {
-    for (const copy of copies) {
-      await target.api.put(copy, target.options(signal));
-      mirror.count++;
-    }
-  };
 
   for await (const page of scan(source.api, { span }, PAGE_LIMITS, source.options(signal))) {
     revision = page.revision;
     for (const kv of page.kvs) {
       const key = mirror.rename(kv.key);
-      if (!isCopied(key)) continue;
-
-      const due = order.add({ key, value: kv.value });
-      await putAll(due);
+      if (isCopied(key)) await write(mirror, [{ type: 'put', put: { key, value: kv.value } }]);
     }
   }
-  await putAll(order.end());
   return revision;
 }
 
+/** Makes the writes together. If the destination refuses one as the key of its own configuration, the others go on. */
+async function write(mirror: Mirror, success: readonly RequestOp[]): Promise<void> {
+  const { target, signal } = mirror;
+  try {
+    await target.api.txn({ compare: [], success, failure: [] }, target.options(signal));
+    mirror.count += success.length;
+  } catch (error) {
+    if (KvError.from(error).row.grpc !== GrpcCode.ABORTED) throw error;
+    if (success.length === 1) mirror.warn(`Warning: a key is not copied: ${printable(errorText(error))}\n`);
+    else for (const op of success) await write(mirror, [op]);
+  }
+}
+
 async function follow(mirror: Mirror, prefix: string, startRevision: number): Promise<void> {
-  const { source, target, signal } = mirror;
+  const { source, signal } = mirror;
   for await (const message of watchMessages(source.api, { ...prefixRange(prefix), startRevision }, signal)) {
     if (message.type === 'canceled') throw new Failure(`watch was canceled (${canceledWatchText(message)})`);
     if (message.type !== 'events') continue;
@@ -141,9 +142,7 @@ async function follow(mirror: Mirror, prefix: string, startRevision: number): Pr
       const events = keepLastPerKey(committed).filter(({ kv }) => isCopied(mirror.rename(kv.key)));
       for (let i = 0; i < events.length; i += mirror.opsMax) {
         const part = events.slice(i, i + mirror.opsMax);
-        const success = part.map((event) => toOperation(event, mirror.rename(event.kv.key)));
-        await target.api.txn({ compare: [], success, failure: [] }, target.options(signal));
-        mirror.count += part.length;
+        await write(mirror, part.map((event) => toOperation(event, mirror.rename(event.kv.key))));
       }
     }
   }

@@ -101,7 +101,7 @@ function Opened(
     );
 
   const isRestorable =
-    !version.current && !version.deleted && version.state !== 'invalid' && !isOpen(version);
+    !version.current && !version.deleted && !isOpen(version);
   const action = onRestore && isRestorable && (
     <button type="button" onClick={() => onRestore(version.version)}>
       Restore

@@ -13,7 +13,6 @@ const TONES: Readonly<Record<State, Tone>> = {
   'held-back': 'warn',
   'rolled-back': 'bad',
   replaced: 'neutral',
-  invalid: 'bad',
   unchanged: 'neutral',
   planned: 'neutral',
   taken: 'good',
