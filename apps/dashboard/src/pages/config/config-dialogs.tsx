@@ -108,13 +108,16 @@ export function EditLayer(props: WriteProps & { readonly known: ConfigSummary | 
   const [condition, conflict] = useCondition(props, 'Save', getText(now) === text);
 
   const layers = known?.layers ?? [];
-  const format =
-    chosenFormat ?? (layers.find((other) => isSameLayer(other, layer)) ?? layers[0])?.format ?? 'yaml';
+  const own = layers.find((other) => isSameLayer(other, layer));
+  const format = chosenFormat ?? (own ?? layers[0])?.format ?? 'yaml';
+  // A text that the person may not read has no ETag, but it has a version.
+  const [openedVersion] = useState(own?.version);
+  const ifVersion = now === 'hidden' ? openedVersion : undefined;
   const request = () => {
     if (text instanceof Error) return text;
     if (text.trim() === '') return new Error('The text is empty.');
     if (trial instanceof Error) return trial;
-    const options = { ...said, ...condition, ...trial };
+    const options = { ...said, ...condition, ...trial, ifVersion };
     return configs.set(layer, { text, format, secret: secret || undefined }, options);
   };
   return (
@@ -170,8 +173,9 @@ export function DeleteLayer(props: WriteProps) {
 export function RollBack(props: WriteProps & { readonly version?: number }) {
   const { layer, now, version, onClose } = props;
   const [said, noteFields] = useNote();
+  // With `force`, the readers are not asked before the person has decided.
   const plan = useLoaded(
-    (signal) => json(configs.rollback(layer, { version, dryRun: true, wait: 0 }), signal),
+    (signal) => json(configs.rollback(layer, { version, dryRun: true, force: true, wait: 0 }), signal),
     [],
   );
   const planned: ConfigRollout['layers'][number] | undefined = plan.data?.layers[0];
@@ -184,11 +188,13 @@ export function RollBack(props: WriteProps & { readonly version?: number }) {
   // No condition holds during a change, and the person is told that this one ends.
   const endsChange = Boolean(plan.data?.replaces?.length);
   const ifMatch = !endsChange && 'ifMatch' in condition ? condition.ifMatch : undefined;
+  const undoesCreation = target === undefined && planned?.deleted === true;
+  const ifVersion = undoesCreation ? planned.before : undefined;
 
   const request =
-    target === undefined
+    target === undefined && !undoesCreation
       ? new Error('There is no version to go back to.')
-      : configs.rollback(layer, { ...said, version: target, ifMatch });
+      : configs.rollback(layer, { ...said, version: target, ifMatch, ifVersion });
   return (
     <ActionDialog
       title={`Roll ${label(nameLayer(layer))} back${target === undefined ? '' : ` to version ${target}`}`}
@@ -199,6 +205,7 @@ export function RollBack(props: WriteProps & { readonly version?: number }) {
     >
       {plan.error !== undefined && <Notice tone="bad">{getErrorMessage(plan.error)}</Notice>}
       <p>This makes a new version with these changes. Readers check it, and then all take it at once.</p>
+      {undoesCreation && <Notice tone="warn">The last change has created this layer, so this deletes it.</Notice>}
       {planned && target !== undefined && <Comparison layer={layer} from={planned.before ?? 0} to={target} />}
       {endsChange && <Notice tone="warn">This also ends the change that is under way.</Notice>}
       {conflict}

@@ -24,6 +24,7 @@ import {
   namePlace,
   type SourceState,
 } from './layer.ts';
+import { NamespaceDiff } from './namespace-diff.tsx';
 import { NewLayer } from './new-layer.tsx';
 import { Readers } from './readers.tsx';
 import { RolloutCard } from './rollout.tsx';
@@ -65,7 +66,7 @@ export function ConfigPage({ layer }: { readonly layer: Layer }) {
             {source.data === 'missing' ? 'Create' : 'Edit'}
           </button>
         )}
-        {mayChange && own && own.version > 1 && offer('rollback', 'Roll back')}
+        {mayChange && own && offer('rollback', 'Roll back')}
         {mayChange && own && offer('delete', 'Delete')}
       </PageTitle>
       <div class="columns">
@@ -77,6 +78,7 @@ export function ConfigPage({ layer }: { readonly layer: Layer }) {
           <Loaded resource={origins} what="the merged value">
             {(found) => found && <MergedValue origins={found} />}
           </Loaded>
+          <NamespaceDiff layer={layer} layers={layers} />
           <Readers layer={layer} />
           <History layer={layer} onRestore={mayChange ? open : undefined} />
         </div>
