@@ -120,6 +120,20 @@ test('repeated rollbacks go further back, a deletion can be rolled back, and no 
   });
 });
 
+test('the rollback of a creation deletes the layer, also one that had a text before', async () => {
+  const { configs, set, get, wait } = await startAlone();
+  const rollback = () => wait(configs.rollback(toId('orders@prod'), undefined, {}, OWN));
+  await set('orders', '{"rate":1}');
+
+  for (const rate of [2, 3]) {
+    await set('orders@prod', `{"rate":${rate}}`);
+    assert.equal((await rollback()).layers[0]?.deleted, true);
+    assert.equal(await get('orders@prod'), '{"rate":1}');
+  }
+  await rollback();
+  assert.equal(await get('orders@prod'), '{"rate":3}');
+});
+
 test('a history has 100 versions, and keeps the current one and the target of a rollback however old they are', async () => {
   const { configs, set, get, put, versions, keys, wait, compact } = await startAlone();
   await set('orders', '{"rate":1}');
@@ -190,30 +204,6 @@ test('apply names the mistakes of all files, and writes none', async () => {
   assert.equal(failed?.code, 'BAD_REQUEST');
   assert.match(failed.detail ?? '', /^b\.yaml: line 2: .*; c\.yaml: /);
   assert.deepEqual(await server.keys('/muster-configs/'), {});
-});
-
-test('apply keeps edits by hand unless it is told to overwrite them, and prunes only what it wrote', async () => {
-  const server = await startAlone();
-  const { set, put, get } = server;
-  await apply(server, { a: 'x: 1', b: 'x: 1', 'a@prod': 'x: 2' });
-  await set('manual', '1');
-  assert.equal((await apply(server, { a: 'x: 1' })).state, 'unchanged');
-
-  await put('config/a', '{"x":5}');
-  const extra = { layers: [{ name: 'a', ns: 'default', version: 2 }] };
-  await assert.rejects(apply(server, { a: 'x: 1', b: 'x: 9' }), { code: 'CONFLICT', extra });
-  assert.equal(await get('b'), '{"x":1}');
-
-  await apply(server, { a: 'x: 5' });
-  await apply(server, { a: 'x: 6' }, { prune: true });
-  assert.deepEqual(
-    [await get('a'), await get('b'), await get('a@prod'), await get('manual')],
-    ['{"x":6}', undefined, '{"x":2}', '1'],
-  );
-
-  await assert.rejects(apply(server, { manual: '2' }), { code: 'CONFLICT' });
-  await apply(server, { manual: '2', b: 'x: 1' }, { overwrite: true });
-  assert.equal(await get('manual'), '2');
 });
 
 test('a dry run tells each namespace whose readers would get another value, and writes nothing', async () => {

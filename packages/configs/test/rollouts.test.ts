@@ -130,6 +130,46 @@ test('a change that has ended cannot be ended otherwise, and belongs only to its
   await assert.rejects(end('promoted'), { code: 'CONFLICT' });
 });
 
+describe('a dry run', () => {
+  const DRY_RUN = { dryRun: true };
+  const listKeys = async ({ keys }: Server) => Object.keys(await keys('/muster-configs/'));
+
+  test('asks the readers, and leaves no version, no text and no value in use', async () => {
+    const server = await startWithValue();
+    const taken = await addReader(server, 'a');
+    const stored = await listKeys(server);
+
+    const refused = await set(server, 'orders', '{"size":2}', DRY_RUN);
+    assert.deepEqual([refused.state, refused.attention[0]?.id, toRolloutExitStatus(refused)], ['refused', 'a', 6]);
+    const accepted = await set(server, 'orders', '{"rate":2}', DRY_RUN);
+    assert.deepEqual([accepted.state, accepted.readers.accepted, toRolloutExitStatus(accepted)], ['planned', 1, 0]);
+
+    assert.deepEqual([taken, await listKeys(server)], [['{"rate":1}'], stored]);
+    assert.equal((await set(server, 'orders', '{"rate":3}')).layers[0]?.version, 2);
+  });
+
+  test('leaves a trial alone, and does not vouch for the readers that it has not reached', async () => {
+    const server = await startWithValue();
+    const taken = await addReader(server, 'a');
+    const { id } = await set(server, 'orders', '{"rate":2}', { every: '1h' });
+
+    const planned = await set(server, 'orders', '{"rate":3}', DRY_RUN);
+
+    assert.deepEqual([planned.readers.accepted, toRolloutExitStatus(planned)], [0, 1]);
+    assert.match(planned.reason ?? '', /another change/);
+    assert.deepEqual([server.configs.table.getChange(id)?.progress.state, taken.at(-1)], ['trial', '{"rate":2}']);
+  });
+
+  test('does not tell whether a secret would stay the same', async () => {
+    const server = await startAlone();
+    await server.set('orders', '{"rate":1}', { secret: true });
+    await addReader(server, 'a');
+
+    const guess = async (text: string) => (await set(server, 'orders', text, DRY_RUN)).readers;
+    assert.deepEqual(await guess('{ "rate": 1 }'), await guess('{ "rate": 2 }'));
+  });
+});
+
 test('a write that changes nothing fails while a reader refuses the value', async () => {
   const server = await startWithValue();
   await addReader(server, 'a');

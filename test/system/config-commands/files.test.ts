@@ -74,7 +74,7 @@ describe('ctl config', { concurrency: 2 }, () => {
     assert.match(source.stderr, /^host, default, 1\nrate, staging, 1$/m);
   });
 
-  test('applies a folder as a whole, keeps an edit by hand, and deletes only when asked', async () => {
+  test('applies a folder as a whole, and keeps an edit by hand unless it is told to overwrite it', async () => {
     const folder = writeFiles({
       'shop.yaml': 'rate: 1\nsize: 1',
       'prod/shop.toml': 'rate = 9',
@@ -91,17 +91,13 @@ describe('ctl config', { concurrency: 2 }, () => {
     await ctl.config('set', 'shop', '{"rate":8}', '--namespace=prod');
     assert.match(
       await ctl.fail(1, ['apply', folder]),
-      /edited by hand.*shop in namespace prod.*--overwrite/s,
+      /shop in namespace prod was edited by hand.*--overwrite/s,
     );
-    assert.deepEqual(await read('shop?ns=prod'), { rate: 8, size: 1 });
+    assert.deepEqual(await read('shop?ns=prod'), { rate: 8, size: 2 });
 
     rmSync(join(folder, 'prod/old.env'));
-    await ctl.config('apply', folder, '--overwrite');
-    assert.deepEqual(
-      [await read('shop?ns=prod'), await read('old?ns=prod')],
-      [{ rate: 9, size: 2 }, { A: '1' }],
-    );
-    assert.match(await ctl.config('apply', folder, '--prune'), /^old, prod, deleted/m);
+    assert.match(await ctl.config('apply', folder, '--overwrite'), /^old, prod, deleted/m);
+    assert.deepEqual(await read('shop?ns=prod'), { rate: 9, size: 2 });
 
     assert.equal(
       await ctl.config('delete', 'shop', '--namespace=prod'),
