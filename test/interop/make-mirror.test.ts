@@ -122,42 +122,22 @@ test('make-mirror leaves the events and the gateways of each cluster to its own 
   assert.doesNotMatch(child.output, /warning/);
 });
 
-test('make-mirror refuses to lose layers unasked, and the destination makes its own versions of the rest', async (t) => {
+test("make-mirror refuses to lose configurations unasked, and leaves the destination's own alone", async (t) => {
   const clusters = await Promise.all([startServers('muster'), startServers('muster')]);
   t.after(() => Promise.all(clusters.map((cluster) => cluster.stop())));
-  const [from, to] = clusters.map(({ endpoints }) => `${endpoints[0]}/v1/configs/orders`) as [string, string];
-  await callRest(from, undefined, 'PUT', { rate: 1 });
-  await callRest(`${from}?ns=prod`, undefined, 'PUT', { rate: 9 });
+  const [from, to] = clusters.map(({ endpoints }) => `${endpoints[0]}/v1`) as [string, string];
+  await callRest(`${from}/configs/orders`, undefined, 'PUT', { rate: 1 });
 
   const refused = startMirror(t, clusters);
-  await until(() => /prod\/orders.*--skip-config-layers/.test(refused.output));
+  await until(() => /default\/orders.*--skip-config-layers/.test(refused.output));
 
   const mirror = startMirror(t, clusters, '--skip-config-layers');
-  await mirror.ready(async () => assert.deepEqual(await callRest(to), { rate: 1 }));
-  await callRest(`${from}?ns=prod`, undefined, 'PUT', { rate: 8 });
-  await callRest(`${from}?note=why`, undefined, 'PUT', { rate: 2 });
-  await mirror.ready(async () => assert.deepEqual(await callRest(`${to}?ns=prod`), { rate: 2 }));
+  await mirror.ready(async () => assert.match(await (await fetch(`${to}/configs/orders`)).text(), /plain key/));
+  await callRest(`${to}/configs/orders`, undefined, 'PUT', { rate: 9 });
+  await callRest(`${from}/configs/orders`, undefined, 'PUT', { rate: 2 });
+  await callRest(`${from}/kv/later`, undefined, 'PUT', {});
 
-  const { versions } = await callRest<ConfigHistory>(`${to}/versions`);
-  assert.partialDeepStrictEqual(versions, [{ version: 2, note: 'why' }, { version: 1 }]);
-  await until(() => /prod\/orders has changed, and is not copied/.test(mirror.output));
-});
-
-test('make-mirror brings the history of configurations along', async (t) => {
-  const clusters = await Promise.all([startServers('muster'), startServers('muster')]);
-  t.after(() => Promise.all(clusters.map((cluster) => cluster.stop())));
-  const [from, to] = clusters.map(({ endpoints }) => `${endpoints[0]}/v1/configs`);
-  const names = ['shop', ...Array.from({ length: 20 }, (_, index) => `shop-${index}`)];
-  for (const rate of [1, 2, 3])
-    for (const name of names) await callRest(`${from}/${name}?note=n${rate}`, undefined, 'PUT', { rate });
-
-  const mirror = startMirror(t, clusters, '--prefix=config/');
-  for (const name of names) {
-    await mirror.ready(async () => assert.deepEqual(await callRest(`${to}/${name}`), { rate: 3 }));
-    const { versions } = await callRest<ConfigHistory>(`${to}/${name}/versions`);
-    assert.deepEqual(
-      versions.map(({ version, note }) => `${version} ${note}`),
-      ['3 n3', '2 n2', '1 n1'],
-    );
-  }
+  await mirror.ready(async () => assert.equal((await fetch(`${to}/kv/later`)).status, 200));
+  assert.deepEqual(await callRest(`${to}/configs/orders`), { rate: 9 });
+  await until(() => /a key is not copied: .*orders is a configuration/.test(mirror.output));
 });

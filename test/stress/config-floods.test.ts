@@ -1,7 +1,7 @@
 /** Programs that use `config/` as they would any prefix of etcd, beside real configurations. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { base64, post, putKey } from '../support/etcd-json.ts';
+import { base64, post } from '../support/etcd-json.ts';
 import { type MusterMember, startMuster } from '../support/muster.ts';
 import { callRest } from '../support/reports.ts';
 
@@ -38,10 +38,10 @@ async function countHeads(url: string): Promise<number> {
   return Number(count);
 }
 
-for (const [title, toEntry, headsMax] of [
-  ['plain strings', (at: number) => [`many/${at}`, `host-${at}`] as const, 1],
-  ['JSON values', (at: number) => [`many/${at}`, `{"at":${at}}`] as const, 10_001],
-  ['new values of 100 keys', (at: number) => [`many/${at % 100}`, `{"at":${at}}`] as const, 101],
+for (const [title, toEntry] of [
+  ['plain strings', (at: number) => [`many/${at}`, `host-${at}`] as const],
+  ['JSON values', (at: number) => [`many/${at}`, `{"at":${at}}`] as const],
+  ['new values of 100 keys', (at: number) => [`many/${at % 100}`, `{"at":${at}}`] as const],
 ] as const)
   test(`${KEYS} ${title} under config/ are not slowed much, and hold up no configuration`, async (t) => {
     const member = await start(t);
@@ -55,19 +55,19 @@ for (const [title, toEntry, headsMax] of [
 
     const elsewhereMs = await putUnder('other/');
     const ms = await putUnder('config/');
-    await putKey(url, 'config/orders', '{"rate":2}');
+    await callRest(`${url}/v1/configs/orders`, undefined, 'PUT', { rate: 2 });
     const startMs = performance.now();
     assert.deepEqual(await callRest(`${url}/v1/configs/orders`), { rate: 2 });
     t.diagnostic(
       `${ms | 0} ms against ${elsewhereMs | 0} ms elsewhere, and a read after ${(performance.now() - startMs) | 0} ms`,
     );
     assert.ok(ms < 2.5 * elsewhereMs, `${ms} ms against ${elsewhereMs} ms`);
-    assert.ok((await countHeads(url)) <= headsMax);
+    assert.equal(await countHeads(url), 1);
 
     await member.stop();
     await member.start();
     assert.deepEqual(await callRest(`${url}/v1/configs/orders`), { rate: 2 });
-    const [key, value] = toEntry(KEYS - 1);
+    const [key] = toEntry(KEYS - 1);
     const last = await fetch(`${url}/v1/configs/${encodeURIComponent(key)}`);
-    assert.equal(last.ok ? await last.text() : last.status, headsMax === 1 ? 404 : value);
+    assert.equal(last.status, 422);
   });

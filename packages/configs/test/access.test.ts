@@ -71,16 +71,11 @@ test('a pipeline publishes only to its namespace, as its login', async () => {
   assert.equal((await versions('orders@staging')).length, 1);
 });
 
-test('an operator can neither write nor delete a version', async () => {
-  const { set, put, ann, root } = await startWithAnn(OPERATOR);
+test("a client that may not write a configuration's key gets the store's refusal", async () => {
+  const { set, put, ann } = await startWithAnn(['read', 'config/orders']);
   await set('orders', '1');
 
-  for (const value of ['{"text":"2"}', undefined])
-    await assert.rejects(put('config/orders@1', value, ann), {
-      code: 'PERMISSION_DENIED',
-      detail: /only the servers/,
-    });
-  assert.equal(await codeOf(put('config/orders@1', undefined, root)), 'ok');
+  for (const value of ['2', undefined]) assert.equal(await codeOf(put('config/orders', value, ann)), 'PERMISSION_DENIED');
 });
 
 test('an operator sees the names and versions of a secret, and no value, hash or hint of one', async () => {
@@ -156,28 +151,32 @@ test('a deleted secret is still one when its next password is written', async ()
   assert.deepEqual(await keys('config/'), {});
 });
 
-test('a value that reaches the key of a secret past the servers takes effect, and is removed from there', async () => {
-  const { member, set, get, keys, wait } = await startAlone();
+test('a value that reaches the key of a secret past the servers is moved into its history', async () => {
+  const { cluster, member, configs, set, get, keys, wait } = await startAlone();
   await set('db', '1', { secret: true });
 
   await wait(member.api.put({ key: Buffer.from('config/db'), value: Buffer.from('2') }));
 
-  assert.deepEqual([await get('db'), await keys('config/'), await get('db')], ['2', {}, '2']);
+  await cluster.run(3000);
+
+  assert.deepEqual([await get('db'), await keys('config/')], ['1', {}]);
+  const { version, text } = await wait(configs.readSource(toId('db'), 2, OWN));
+  assert.deepEqual([version.state, version.secret, text], ['refused', true, '2']);
 });
 
 test('events name the layer, the version, the author and the outcome, for those who may read the layer', async () => {
-  const { registry, set, put, get, ann, root, wait } = await startWithAnn(['read', 'config/orders']);
+  const { cluster, member, registry, set, ann, root, wait } = await startWithAnn(['read', 'config/orders']);
   await set('orders', '{"rate":1}', { call: root, note: 'why' });
   await set('orders@prod', '{"rate":2}', { call: root });
   await set('db', '{"password":"hunter2"}', { call: root, secret: true });
-  await put('config/orders', '{"password":hunter2}', root);
-  await get('orders');
+  await wait(member.api.put({ key: Buffer.from('config/orders'), value: Buffer.from('{"password":hunter2}') }, root));
+  await cluster.run(3000);
   const list = async (ns: string, call: CallOptions) =>
     (await wait(registry.listEvents({ ns }, call))).result.events;
   const listLines = async (ns: string, call: CallOptions) =>
     (await list(ns, call)).map(({ layer, to, user }) => `${layer?.ns}/${layer?.name}: ${to} by ${user}`);
 
-  const ofDefault = ['default/orders: version 2, invalid by root', 'default/orders: version 1 by root'];
+  const ofDefault = ['default/orders: version 2, refused by undefined', 'default/orders: version 1 by root'];
   assert.deepEqual(await listLines('prod', ann), ofDefault);
   assert.deepEqual((await listLines('prod', root)).slice(1, 3), [
     'default/db: version 1 by root',

@@ -19,9 +19,9 @@ const apply = (
 
 test('a store without configurations gets no write', async () => {
   const { cluster, configs, get, put, wait, compact } = await startAlone();
-  const { revision } = await put('config/confd/host', 'db.example.com');
+  const { revision } = await put('config/confd/db', '{"host":"db.example.com"}');
 
-  assert.equal(await get('confd/host'), undefined);
+  await assert.rejects(get('confd/db'), { code: 'INVALID_CONFIG' });
   assert.deepEqual(await wait(configs.list({ ns: 'default' }, OWN)), { configs: [] });
   await compact();
   await cluster.run(5000);
@@ -39,12 +39,7 @@ test('layers merge from the default up, and a namespace never overwrites the def
   assert.equal(await get('shared,orders@prod'), '{"log":"debug","db":{"pool":5,"host":"b"}}');
   assert.equal(await get('orders@prod@alice'), '{"log":"trace"}');
   assert.equal(await get('orders@staging'), '{ "log": "debug" }');
-  assert.deepEqual(Object.keys(await keys('config/')), [
-    'config/orders',
-    'config/orders@1',
-    'config/shared',
-    'config/shared@1',
-  ]);
+  assert.deepEqual(Object.keys(await keys('config/')), ['config/orders', 'config/shared']);
 
   const { values } = await wait(configs.listOrigins({ names: ['shared', 'orders'], ns: 'prod' }, OWN));
   assert.deepEqual(
@@ -135,11 +130,12 @@ test('the rollback of a creation deletes the layer, also one that had a text bef
 });
 
 test('a history has 100 versions, and keeps the current one and the target of a rollback however old they are', async () => {
-  const { configs, set, get, put, versions, keys, wait, compact } = await startAlone();
+  const { cluster, member, configs, set, get, versions, keys, wait, compact } = await startAlone();
   await set('orders', '{"rate":1}');
   await set('orders', '{"rate":2}');
   for (let at = 0; at < 110; at++) {
-    await put('config/orders', `{ broken ${at}`);
+    await wait(member.api.put({ key: Buffer.from('config/orders'), value: Buffer.from(`{ broken ${at}`) }));
+    await cluster.run(2500);
     if (at % 50 === 0) await compact();
   }
 
@@ -153,15 +149,14 @@ test('a history has 100 versions, and keeps the current one and the target of a 
   assert.equal(await get('orders'), '{"rate":1}');
 });
 
-test('values of 900 kB are stored with their copies, and their history is bounded in bytes', async () => {
+test('values of 900 kB are stored with their copy, and their history is bounded in bytes', async () => {
   const { set, get, versions, keys } = await startAlone();
   const toText = (at: number) => JSON.stringify({ at, text: 'x'.repeat(900_000) });
   for (let at = 1; at <= 20; at++) await set('large', toText(at));
 
   const copies = await keys('config/large');
   assert.ok((await get('large')) === toText(20) && copies['config/large'] === toText(20));
-  assert.ok(JSON.parse(copies['config/large@20'] ?? '').text === toText(20));
-  assert.deepEqual([(await versions('large')).length, Object.keys(copies).length], [18, 19]);
+  assert.equal((await versions('large')).length, 18);
 });
 
 test('of many writes with one precondition, one succeeds, and without one all do', async () => {
@@ -243,7 +238,7 @@ test('a large apply is one revision for readers, and another server finishes its
   await wait(configs.writer.settle());
 
   assert.deepEqual([...counts], [0, 400]);
-  assert.equal(Object.keys(await keys('config/')).length, 800);
+  assert.equal(Object.keys(await keys('config/')).length, 400);
 });
 
 test('the texts of an apply that never ended are deleted', async () => {

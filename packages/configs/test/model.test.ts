@@ -1,4 +1,4 @@
-/** Three servers write two configurations together in every way, while members crash and the store is compacted. */
+/** Three servers write two configurations together while others write their keys, members crash and the store is compacted. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '@muster/base';
@@ -30,6 +30,8 @@ class Model {
     const cluster = this.#cluster;
     await cluster.elect();
     for (const member of cluster.members) this.#serve(member);
+    const files = NAMES.map((name) => ({ name, format: 'json', text: `{"${name}":0}` }) as const);
+    await cluster.wait((this.#servers.values().next().value as Server).configs.apply({ files }, {}, OWN), 120_000);
 
     for (let round = 0; round < ROUNDS; round++) {
       for (let count = cluster.prng.int(1, 4); count > 0; count--) this.#act();
@@ -69,7 +71,6 @@ class Model {
     );
     const compact = async () => {
       const { revision } = await api.range({ key: utf8('-') });
-      await configs.directWrites.flush();
       await api.compact({ revision });
     };
 
@@ -113,7 +114,7 @@ class Model {
 }
 
 for (let seed = 1; seed <= SEEDS; seed++)
-  test(`no reader sees half of a change, and all servers end with the keys' values (seed ${seed})`, async () => {
+  test(`no reader sees half of a change, and the keys end with the servers' values (seed ${seed})`, async () => {
     const model = new Model(seed);
     await model.run();
     assert.ok(model.reads > 10);

@@ -103,17 +103,6 @@ test('a change waits for one that shares its readers, unless it has now', async 
   assert.ok(!taken.some((json) => json?.includes('"rate":2')));
 });
 
-test('a direct write ends the change of its layer', async () => {
-  const server = await startWithValue();
-  const taken = await addReader(server, 'a');
-  const { id } = await set(server, 'orders', '{"rate":2}', { every: '1h' });
-  await server.put('config/orders', '{"rate":3}');
-
-  const query = { id, wait: { ms: 10_000, knows: () => true } };
-  const { state, done } = await server.wait(server.configs.getRollout(toId('orders'), query, OWN));
-  assert.deepEqual([state, done, taken.at(-1)], ['replaced', true, '{"rate":3}']);
-});
-
 test('a change that has ended cannot be ended otherwise, and belongs only to its layers', async () => {
   const server = await startWithValue();
   const { configs, wait } = server;

@@ -5,7 +5,7 @@ import type { CallOptions, EtcdApi } from '@muster/kv';
 import { Registry } from '@muster/registry';
 import type { LocalApi } from '../../member/src/index.ts';
 import { SimCluster, type SimMember } from '../../member/test/sim-cluster.ts';
-import { Configs, guardPlainKeys, type LayerId, type WriteOptions } from '../src/index.ts';
+import { Configs, guardCopies, type LayerId, type WriteOptions } from '../src/index.ts';
 import { inlineWorker } from './inline-worker.ts';
 
 export const OWN = { internal: true };
@@ -28,7 +28,7 @@ export function startServer(
   const lines: object[] = [];
   const note = (fields: object, message: string) => void lines.push({ ...fields, message });
   const inner: EtcdApi = { ...store, ...wrap(store) };
-  const api: EtcdApi = { ...inner, ...guardPlainKeys(inner, () => configs) };
+  const api: EtcdApi = { ...inner, ...guardCopies(inner, () => configs.table) };
   const registry = new Registry({
     api,
     clock: m.clock,
@@ -71,7 +71,6 @@ export function startServer(
       Object.fromEntries((await list(prefix)).map(({ key, value }) => [utf8Text(key), utf8Text(value)])),
     async compact() {
       const { revision } = await wait(store.range({ key: utf8('-') }, OWN));
-      await wait(configs.directWrites.flush());
       await wait(store.compact({ revision, physical: true }, OWN));
     },
   };

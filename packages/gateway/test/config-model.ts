@@ -47,7 +47,6 @@ class Run {
   readonly positions = new Map<string, number>();
   readonly violations: string[] = [];
   #value: Value = {};
-  #wasDirect = false;
 
   constructor(seed: number) {
     this.prng = new Prng(seed);
@@ -61,14 +60,9 @@ class Run {
     this.servers.push(server);
   }
 
-  /** Writes some layers together, by an apply or by a transaction on their plain keys. The first write has them all. */
+  /** Writes some layers together. The first write has them all. */
   async write(number: number): Promise<void> {
-    const isDirect = number > 0 && this.prng.chance(0.3);
-    // A change of the other layers alone is the one that could overtake a direct write.
-    const isChosen = (ns: string) =>
-      this.#wasDirect ? ns === 'prod' : number === 0 || this.prng.chance(0.7);
-    const chosen = LAYERS.filter(({ ns }) => (isDirect ? ns === 'default' : isChosen(ns)));
-    this.#wasDirect = isDirect;
+    const chosen = LAYERS.filter(() => number === 0 || this.prng.chance(0.7));
     if (chosen.length === 0) return;
 
     this.#value = { ...this.#value, ...Object.fromEntries(chosen.map(({ field }) => [field, number])) };
@@ -80,10 +74,7 @@ class Run {
       format: 'json',
       text: `{"${field}":${number}}`,
     }));
-    const ops = files.map(({ name, text }) => ({ put: { key: `config/${name}`, value: text } }));
-    const server = this.prng.pick(this.servers);
-    if (isDirect) await send(server, '/v1/batch', 'POST', { ops });
-    else await this.#apply(server, files);
+    await this.#apply(this.prng.pick(this.servers), files);
   }
 
   /** A server that has just listed the store waits seconds for readers to return, so the change is promoted by hand if need be. */
@@ -101,7 +92,6 @@ class Run {
     if (!this.prng.chance(0.3)) return;
 
     const { header } = await this.store.range({ key: utf8('-') });
-    await configs.directWrites.flush();
     await this.store.compact({ revision: header.revision ?? 0 }).catch(() => {});
   }
 
@@ -186,10 +176,8 @@ export async function runConfigModel(seed: number): Promise<void> {
     followSocket(run, 'page', false),
     followSocket(run, 'reader1', true),
     followSocket(run, 'reader2', true),
-    // Each request makes its server adopt the direct writes, which would hide a fault in their order.
-    ...(seed % 2 === 0
-      ? []
-      : [followRequests(run, 'getter', ''), followRequests(run, 'poller', '&wait=20ms')]),
+    followRequests(run, 'getter', ''),
+    followRequests(run, 'poller', '&wait=20ms'),
   ];
   try {
     for (let number = 1; number <= WRITES && run.violations.length === 0; number++) {

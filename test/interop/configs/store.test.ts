@@ -85,31 +85,22 @@ async function testImport({ operator }: Setup): Promise<void> {
   assert.deepEqual(await operator.call('GET', '/v1/configs/old'), { rate: 5 });
 }
 
-async function testDirectWrites({ operator, root, direct }: Setup): Promise<void> {
-  await operator.call('PUT', '/v1/configs/orders?by=alice', { db: 'retired' });
-  await direct.put('config/orders', '{"db":"straight"}');
-  assert.deepEqual(await operator.call('GET', '/v1/configs/orders'), { db: 'straight' });
+async function testCopy({ operator, direct }: Setup, isEtcd: boolean): Promise<void> {
+  await operator.call('PUT', '/v1/configs/orders', { db: 'good' });
+  const put = JSON.stringify({ key: base64('config/orders'), value: base64('{"db":"straight"}') });
+  for (const { status, text } of [
+    await operator.send('POST', '/v3/kv/put', put),
+    await operator.send('DELETE', '/v1/kv?prefix=config/'),
+  ])
+    assert.deepEqual([status, /musterd ctl config set/.test(text)], [409, true], text);
+  assert.equal((await direct.send('POST', '/v3/kv/put', put)).status, isEtcd ? 200 : 409);
+  if (!isEtcd) return;
 
-  await operator.put('config/orders', '{"db":"good"}');
-  const { revision } = (await operator.put('config/orders', '{"db":"typo"}')).header;
-  await root.call('POST', '/v3/kv/compaction', { revision, physical: true });
-  await operator.call('POST', '/v1/configs/orders/rollback');
-  assert.equal((await operator.send('GET', '/v1/kv/config/orders')).text.includes('good'), true);
-
+  assert.deepEqual(await operator.call('GET', '/v1/configs/orders'), { db: 'good' });
+  await until(async () => (await operator.send('GET', '/v1/kv/config/orders')).text.includes('good'));
   const { versions } = await operator.call<ConfigHistory>('GET', '/v1/configs/orders/versions');
-  const own = versions
-    .filter(({ version }) => version !== 2)
-    .map((version) => `${version.version} ${version.by} ${version.for}`);
-  assert.deepEqual(own, [
-    '5 operator undefined',
-    '4 operator undefined',
-    '3 operator undefined',
-    '1 operator alice',
-  ]);
-  assert.equal((await operator.send('DELETE', '/v1/kv/config/orders@1')).status, 403);
-
-  await direct.call('POST', '/v3/kv/deleterange', { key: base64('config/orders') });
-  assert.equal((await operator.send('GET', '/v1/configs/orders')).status, 404);
+  assert.deepEqual(versions.map(({ state }) => state), ['refused', 'promoted']);
+  assert.deepEqual(await operator.call('GET', '/v1/configs/orders?version=2'), { db: 'straight' });
 }
 
 async function testLargeChanges({ operator }: Setup): Promise<void> {
@@ -134,7 +125,7 @@ async function testLargeChanges({ operator }: Setup): Promise<void> {
   });
   assert.deepEqual([state, layers.length], ['promoted', FILES]);
   const span = { key: base64('config/tenants/'), range_end: base64('config/tenants0'), count_only: true };
-  assert.equal((await operator.call<{ count: string }>('POST', '/v3/kv/range', span)).count, `${2 * FILES}`);
+  assert.equal((await operator.call<{ count: string }>('POST', '/v3/kv/range', span)).count, `${FILES}`);
 }
 
 async function testSecrets({ url, store, operator, root }: Setup): Promise<void> {
@@ -250,8 +241,8 @@ for (const { title, program, hasGateway, isEtcd } of [
       test("a gateway whose login lacks the servers' prefix names the remedy, and still lists events", () =>
         testFormerLogin(store.url));
     if (isEtcd) test('the history of an earlier release is imported', () => testImport(setup));
-    test('direct writes take effect at once, and are versions with authors before a compaction', () =>
-      testDirectWrites(setup));
+    test("a write of a configuration's key is refused, or undone if it passes no server", () =>
+      testCopy(setup, isEtcd === true));
     test('a secret is hidden on every way to it', () => testSecrets(setup));
     test(`900 kB are stored, and ${FILES} files of 4 kB all or not at all`, () => testLargeChanges(setup));
   });

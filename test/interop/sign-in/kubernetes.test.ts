@@ -5,6 +5,7 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { type Client, connect } from '@muster/sdk';
+import { configs, send } from '@muster/sdk/admin';
 import { listEvents, send } from '@muster/sdk/admin';
 import { z } from 'zod';
 import { temporaryDirectory } from '../../support/at-exit.ts';
@@ -259,7 +260,7 @@ describe('the tokens of service accounts', { skip: !PROGRAM || !FAKETIME }, () =
     putClockForward(7200);
     await until(() => registration.state === 'lost' && view.stale !== false);
     await assert.rejects(pod.kv.get('config/orders'), { code: 'INVALID_AUTH_TOKEN' });
-    await root.kv.put('config/orders/late', '7');
+    await send(root, configs.set({ name: 'orders/late' }, { text: '7' }, { now: true, wait: 'offer' }));
     await starting;
     // The member's own token had the withdrawn key too.
     writeFileSync(READER_FILE, await kubernetes.createToken('shop', 'muster'));

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { connect, jsonCodec } from '@muster/sdk';
+import { configs, send } from '@muster/sdk/admin';
 import { createWatchClient } from '@muster/sdk/modular';
 import { MusterProvider, useConfig, useKey, useService } from '@muster/sdk/react';
 import { Window } from 'happy-dom';
@@ -114,7 +115,7 @@ test('hooks share one socket, equal ones share a subscription, and inline option
 
 test('useConfig keeps the last value that its inline schema accepts, and shares the subscription', async () => {
   const name = own('theme');
-  const write = (size) => writer.kv.put(`config/${name}`, JSON.stringify({ size }));
+  const write = (size) => send(writer, configs.set({ name }, { text: JSON.stringify({ size }) }));
   const validate = async (value) =>
     typeof value.size === 'number'
       ? { value }

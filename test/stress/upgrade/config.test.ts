@@ -47,10 +47,6 @@ test('a program with the earlier SDK reads its configuration, and takes only wha
   }
   await until(() => config.value.rate === 3);
   assert.deepEqual(rates, [1, 3]);
-
-  // It still finds the latest valid version in the history.
-  await assert.rejects(set('rate: fast', { force: true, now: true }), { code: 'CONFIG_UNCONFIRMED' });
-  assert.equal((await earlier.config('orders', SCHEMA)).value.rate, 3);
 });
 
 test('at an earlier member, this SDK uses the cache of the earlier one, or says what to upgrade', async (t) => {
@@ -86,6 +82,7 @@ test('at an earlier member, this SDK uses the cache of the earlier one, or says 
   const upgraded = makeMember({ ...plan, flags: [], env: {} });
   t.after(() => upgraded.stop('SIGKILL'));
   await upgraded.start();
-  await muster.kv.put('config/orders', '{ "rate": 2 }');
+  await until(() => /plain key.*config set orders/.test(warnings.join()));
+  await send(muster, configs.set({ name: 'orders' }, { text: '{ "rate": 2 }' }, { now: true }));
   await until(() => config.value.rate === 2);
 });

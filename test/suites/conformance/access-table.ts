@@ -92,7 +92,7 @@ const ACTIONS: Readonly<Record<string, Action>> = {
     'PUT /v1/configs/till?ns=staging',
     {},
   ]),
-  'change other layers and configurations': write('config/till'),
+  'change other layers and configurations': write('config/@prod/till', ['PUT /v1/configs/till', {}]),
   'read other keys': read('other'),
   'write other keys': write('other'),
   'list the members': { rest: 'GET /v1/members', grpc: ['memberList', {}], selection: { cluster: {} } },

@@ -180,22 +180,4 @@ export function configReadersSuite(startCluster: StartCluster): void {
     const { state, readers } = await set('leaving', { rate: 2 });
     assert.deepEqual([state, readers.total, readers.silent], ['promoted', 0, 0]);
   });
-
-  test('curl writes rate 900 and then broken JSON, two instances restart, and all run with 900', async (t) => {
-    await set('fleet', { rate: 300 });
-    const start = (id: string) => startReader(cluster.endpoints, ['fleet', id]);
-    const fleet = await Promise.all(['a', 'b', 'c'].map(start));
-    t.after(() => Promise.all(fleet.map((child) => child.stop('SIGKILL'))));
-    for (const body of ['{ "rate": 900 }', '{ "rate": 1200, "password": hunter2']) {
-      const { ok } = await fetch(`${cluster.endpoints[0]}/v1/kv/config/fleet`, { method: 'PUT', body });
-      assert.ok(ok);
-    }
-    await Promise.all(fleet.map((child) => waitForRate(child, 900)));
-
-    await Promise.all(fleet.slice(1).map((child) => child.stop('SIGKILL')));
-    fleet.splice(1, 2, ...(await Promise.all(['b', 'c'].map(start))));
-    assert.deepEqual(fleet.map(getValue), Array(3).fill({ rate: 900 }));
-    await until(() => fleet.every(({ output }) => output.includes('config/fleet is invalid')));
-    assert.doesNotMatch(fleet.map(({ output }) => output).join(), /hunter2/);
-  });
 }

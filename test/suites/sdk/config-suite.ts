@@ -1,8 +1,7 @@
-/** Live configuration, checked by the schemas that people use, and written by whatever writes. */
+/** Live configuration, checked by the schemas that people use. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import {
-  bytesCodec,
   type Client,
   type ConfigChange,
   connect,
@@ -46,11 +45,9 @@ export function configSuite(startCluster: StartCluster): void {
     await cluster?.close();
   });
 
-  /** As `curl -X PUT …/v1/kv/config/<name>` does it. */
-  async function write(name: string, body: string): Promise<void> {
-    const answer = await fetch(`${cluster.endpoints[0]}/v1/kv/config/${name}`, { method: 'PUT', body });
-    assert.ok(answer.ok, await answer.text());
-  }
+  /** Publishes a value, whatever its readers say. */
+  const write = (name: string, text: string) =>
+    send(muster, configs.set({ name }, { text }, { now: true, force: true, wait: 'offer' }));
 
   const set = (name: string, text: string, ns?: string, lane?: string) =>
     send(muster, configs.set({ name, ns, lane }, { text }, { now: true, wait: '30s' }));
@@ -90,39 +87,34 @@ export function configSuite(startCluster: StartCluster): void {
     assert.deepEqual(config.value, { hosts: [{ name: 'a' }] });
   });
 
-  test('refuses bytes that are not UTF-8', async () => {
-    await write('bytes', '255');
-    await using config = await muster.config('bytes', z.unknown());
-    // The second value reads as the valid one when it is converted to a string.
-    for (const bytes of [Uint8Array.of(0x22, 0xff, 0x22), Uint8Array.of(255)]) {
-      const heard = Promise.race([refused(config), changed(config)]);
-      await muster.kv.put('config/bytes', bytes, { codec: bytesCodec });
-      await heard;
-      assert.equal(config.value, 255);
-      assert.match(config.invalid?.message ?? '', /UTF-8/);
+  test('takes no default for a name that is only a plain key, and says how to publish it', async () => {
+    const schema = z.object({ db: z.string() }).default({ db: 'default' });
+    for (const text of ['{"db":"production"}', '{"db":"production",}']) {
+      await muster.kv.put('config/unpublished', text);
+      await assert.rejects(muster.config('unpublished', schema), {
+        code: 'INVALID_CONFIG',
+        message: /plain key.*musterd ctl config set unpublished/,
+      });
     }
   });
 
   test('a plain watch of its prefix warns of a value that is not JSON, and delivers the next', async () => {
-    await write('plain/a', '{');
+    await muster.kv.put('config/plain/a', '{');
     const seen: unknown[] = [];
     for await (const change of muster.watch('config/plain/', { codec: jsonCodec() })) {
       seen.push(change.type === 'put' ? change.entry.value : change.type);
-      if (change.type === 'synced') await write('plain/a', '2');
+      if (change.type === 'synced') await muster.kv.put('config/plain/a', '2');
       if (change.type === 'put') break;
     }
     assert.deepEqual(seen, ['invalid', 'synced', 2]);
     assert.match(warnings.at(-1) ?? '', /config\/plain\/a is not JSON/);
   });
 
-  test('keeps the last value through a deletion and through what is not JSON', async () => {
+  test('keeps the last value through a deletion', async () => {
     await write('kept', '7');
     const config = await muster.config('kept', z.number());
-    const torn = refused(config);
-    await write('kept', '{ "a": ');
-    assert.match((await torn).message, /line 1/);
     const gone = refused(config);
-    await muster.kv.delete('config/kept');
+    await send(muster, configs.delete({ name: 'kept' }, { now: true, force: true, wait: 'offer' }));
     assert.match((await gone).message, /expected number/);
     assert.equal(config.value, 7);
   });

@@ -87,8 +87,9 @@ describe('two hosts with fixed ports', () => {
     assert.deepEqual(readNewSteps(), ['ends a', 'serves b', 'ends a', 'serves b']);
   });
 
-  test('a direct write with which the program fails interrupts only one, which returns to its value', async () => {
-    assert.equal((await root.run(['put', 'config/shop', '{"greeting":"fatal"}'])).status, 0);
+  test('a change with --now with which the program fails interrupts only one, which returns to its value', async () => {
+    const { status } = await root.run(['config', 'set', 'shop', '{"greeting":"fatal"}', '--now']);
+    assert.notEqual(status, 0);
     await until(() =>
       hosts.some(({ output }) => /refuses shop v3: an instance has failed with it/.test(output)),
     );

@@ -4,7 +4,6 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { type Commands, createCommands, writeFiles } from '../../support/config-commands.ts';
-import { post } from '../../support/etcd-json.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 
 describe('ctl config', { concurrency: 2 }, () => {
@@ -140,24 +139,13 @@ describe('ctl config', { concurrency: 2 }, () => {
     assert.deepEqual(await read('large'), large);
   });
 
-  test('rolls back to what curl wrote last, also after a compaction', async () => {
+  test("a put of a configuration's key is refused with the way to publish", async () => {
     await ctl.config('set', 'rate', '100');
-    for (const body of ['200', '300']) await fetch(`${url}/v1/kv/config/rate`, { method: 'PUT', body });
-    const { header } = (await post(url, '/v3/kv/range', { key: btoa('x') })) as {
-      header: { revision: string };
-    };
-    await post(url, '/v3/kv/compaction', { revision: header.revision });
 
-    assert.equal(await ctl.config('rollback', 'rate'), 'rate is at version 4, which is version 2 again\n');
-    assert.equal(await read('rate'), 200);
-  });
+    const response = await fetch(`${url}/v1/kv/config/rate`, { method: 'PUT', body: '200' });
+    const { status, stderr } = await ctl.run(['put', 'config/rate', '300']);
 
-  test('status takes no earlier change for the latest after a direct write, and names a broken one', async () => {
-    await ctl.config('set', 'quota', '100');
-    for (const body of ['200', '{']) await fetch(`${url}/v1/kv/config/quota`, { method: 'PUT', body });
-
-    const { stderr } = await ctl.succeed(['status', 'quota']);
-    assert.doesNotMatch(stderr, /Latest change/);
-    assert.match(stderr, /version 3 was written to the key directly and is invalid/);
+    assert.deepEqual([response.status, status, await read('rate')], [409, 1, 100]);
+    for (const text of [await response.text(), stderr]) assert.match(text, /musterd ctl config set rate/);
   });
 });

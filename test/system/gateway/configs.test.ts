@@ -5,8 +5,8 @@ import { after, before, describe, test } from 'node:test';
 import { WebSocket } from 'ws';
 import { Child } from '../../support/child.ts';
 import { askConfigs, SocketReader } from '../../support/config-reader.ts';
-import { putKey } from '../../support/etcd-json.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
+import { callRest } from '../../support/reports.ts';
 import { until } from '../../support/until.ts';
 
 const REFERENCE = readFileSync(new URL('../../../docs/reference/rest.md', import.meta.url), 'utf8');
@@ -204,7 +204,7 @@ describe('streams', () => {
       watcher.send({ t: 'sub', id: `t${i}`, sel: { config: { names: [`tenants/${i}`] } } });
     for (let i = 0; i < 300; i++) assert.deepEqual((await watcher.find('config')).layers, []);
 
-    await putKey(url, 'config/tenants/299', '{"plan":"gold"}');
+    await callRest(`${url}/v1/configs/tenants%2F299`, undefined, 'PUT', { plan: 'gold' });
     const { id, value } = await watcher.find('config');
     assert.deepEqual([id, value], ['t299', { plan: 'gold' }]);
     watcher.ws.terminate();

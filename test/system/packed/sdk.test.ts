@@ -32,6 +32,7 @@ const PROGRAM = `
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { connect, MusterError } from '${NAMES.sdk}';
+import { configs, send } from '${NAMES.sdk}/admin';
 
 const required = createRequire(import.meta.url)('${NAMES.sdk}');
 assert.equal(required.connect, connect);
@@ -56,10 +57,11 @@ for await (const change of muster.watch({ key })) {
 assert.deepEqual(seen, ['here']);
 await assert.rejects(muster.kv.put(key, 'again', { ifAbsent: true }), MusterError);
 
-await muster.kv.put('config/' + id, '{ "rate": 1 }');
+const publish = (text) => send(muster, configs.set({ name: id }, { text }, { now: true }));
+await publish('{ "rate": 1 }');
 const config = await muster.config(id);
 const changed = new Promise((resolve) => config.on('change', resolve));
-await muster.kv.put('config/' + id, '{ "rate": 2 }');
+await publish('{ "rate": 2 }');
 assert.deepEqual([(await changed).before, config.value], [{ rate: 1 }, { rate: 2 }]);
 await muster.close();
 console.log(id);

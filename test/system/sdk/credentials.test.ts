@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { utf8 } from '@muster/base';
 import { type Client, connect } from '@muster/sdk';
+import { configs, send } from '@muster/sdk/admin';
 import { connectEtcd } from '../../../packages/etcd-client/src/remote-etcd.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
@@ -143,7 +144,7 @@ test('everything that lasts comes back if the password file is rewritten late', 
   await reach(() => registration.state === 'lost' && countWarnings(/leader .*authentication failed/) === 2);
   await reach(() => countWarnings(/has been waiting .*Check name and password/) > 0);
   writeFileSync(file, 'new');
-  await root.kv.put('config/late', '7');
+  await send(root, configs.set({ name: 'late' }, { text: '7' }, { now: true, wait: 'offer' }));
   await reach(() => leads.size === 2 && holder === 'late' && config.value === 7);
   await reach(() => view.instances[0]?.leaseId === registration.leaseId);
 });

@@ -20,12 +20,6 @@ export const CONFIG_READER_BUGS = [
     "if (this.state.take?.tag.hash === hash) return 'current';",
     "if (this.#heldOffer === undefined) return 'current';",
   ),
-  bug(
-    'promotion-overtakes-a-direct-write',
-    'configs.ts',
-    "progress.state === 'promoted') await",
-    'false) await',
-  ),
 ];
 
 if (import.meta.main) {

@@ -107,6 +107,13 @@ export const CONFIG_BUGS = [
     'const { stamps } = trial ?? promoted;',
   ),
   bug(
+    'a-write-past-the-servers-stays',
+    'copy',
+    'store/settle.ts',
+    "(hasCopy && version.state === 'refused')",
+    'false',
+  ),
+  bug(
     'a-restore-reuses-numbers',
     'numbers',
     'store/writer.ts',

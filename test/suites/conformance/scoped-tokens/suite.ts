@@ -68,6 +68,18 @@ export async function addUser(store: string, name: string, prefixes?: readonly s
   await asRoot(store, 'auth/user/grant', { user: name, role: prefixes ? name : 'root' });
 }
 
+/** etcd has no configurations, so it gets the keys of 1.0.0-rc.2, which a gateway imports at its start. */
+async function publish(store: string, name: string, values: readonly string[]): Promise<void> {
+  for (const [at, value] of values.entries()) {
+    const text = JSON.stringify({ value });
+    const headers = { 'content-type': 'application/json', prefer: 'wait' };
+    if ((await fetch(`${store}/v1/configs/${name}`, { method: 'PUT', headers, body: text })).ok) continue;
+
+    await post(store, '/v3/kv/put', { key: base64(`config/${name}`), value: base64(text) });
+    await post(store, '/v3/kv/put', { key: base64(`config/${name}@${at + 1}`), value: base64(JSON.stringify({ text })) });
+  }
+}
+
 /** Writes the data that the table expects, and enables authentication. */
 export async function prepare(store: string): Promise<void> {
   for (const ID of [7, 8]) await post(store, '/v3/lease/grant', { ID, TTL: 3600 });
@@ -85,12 +97,8 @@ export async function prepare(store: string): Promise<void> {
     '/muster/staging/services/orders/a': instance(SECRET),
   }))
     await post(store, '/v3/kv/put', { key: base64(key), value: base64(value), lease: 7 });
-  for (const [key, value] of [
-    ['config/page', SECRET],
-    ['config/page', 'shown'],
-    ['config/page-x', SECRET],
-  ] as const)
-    await post(store, '/v3/kv/put', { key: base64(key), value: base64(JSON.stringify({ value })) });
+  await publish(store, 'page', [SECRET, 'shown']);
+  await publish(store, 'page-x', [SECRET]);
   await post(store, '/v3/auth/user/add', { name: 'root', password: 'pw' });
   await post(store, '/v3/auth/role/add', { name: 'root' });
   await post(store, '/v3/auth/user/grant', { user: 'root', role: 'root' });

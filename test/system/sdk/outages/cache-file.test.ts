@@ -4,7 +4,8 @@ import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from '
 import type { Server } from 'node:http';
 import { dirname, join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
-import { connect } from '@muster/sdk';
+import { type Client, connect } from '@muster/sdk';
+import { configs, send } from '@muster/sdk/admin';
 import { z } from 'zod';
 import { temporaryDirectory } from '../../../support/at-exit.ts';
 import { stressTest } from '../../../support/stress.ts';
@@ -12,6 +13,10 @@ import { until } from '../../../support/until.ts';
 import { count, keysOf, portOf, rig, vanish } from './rig.ts';
 
 const ORDERS = 'http://orders.muster/';
+
+const AT_ONCE = { now: true, force: true, wait: 'offer' } as const;
+
+const setRate = (muster: Client, text: string) => send(muster, configs.set({ name: 'rate' }, { text }, AT_ONCE));
 
 /** Registers `a` and `b`, and lets an earlier run of the caller save them. */
 async function saved(t: TestContext) {
@@ -136,8 +141,9 @@ describe('with a cacheFile', { concurrency: 4 }, () => {
       };
       const first = await start();
       await first.muster.config('unset', schema);
-      await first.muster.kv.put('config/rate', '1');
-      await first.muster.kv.put('config/rate', '"invalid"');
+      await setRate(first.muster, '1');
+      await until(() => first.config.value === 1);
+      await setRate(first.muster, '"invalid"');
       await until(() => first.config.invalid ?? false);
       await first.muster.close();
       const second = await start();
@@ -156,9 +162,9 @@ describe('with a cacheFile', { concurrency: 4 }, () => {
       const { muster, config } = await start();
       await until(() => config.invalid ?? false);
       assert.equal(config.value, 1);
-      await muster.kv.put('config/rate', '2');
+      await setRate(muster, '2');
       await until(() => config.value === 2 && !config.invalid);
-      await muster.kv.delete('config/rate');
+      await send(muster, configs.delete({ name: 'rate' }, AT_ONCE));
       await until(() => config.value === 0);
     },
   );
@@ -166,7 +172,7 @@ describe('with a cacheFile', { concurrency: 4 }, () => {
   test('what was saved from another cluster is not used', async (t) => {
     const { cacheFile, client: own } = await saved(t);
     const earlier = own({ cacheFile });
-    await earlier.kv.put('config/rate', '1');
+    await send(earlier, configs.set({ name: 'rate' }, { text: '1' }));
     await earlier.config('rate', z.number());
     await earlier.close();
     const { client } = await rig(t);

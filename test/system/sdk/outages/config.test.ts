@@ -85,7 +85,7 @@ describe('a reader', { concurrency: 2 }, () => {
     assert.match(warnings.join(), /the value saved at 1970/);
 
     await member.start();
-    await client().kv.put('config/rate', '6');
+    await set(client(), 'rate', 6);
     await until(() => [kept, offline].every(({ value, invalid }) => value === 6 && !invalid));
   });
 

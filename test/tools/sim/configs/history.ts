@@ -42,7 +42,7 @@ export class History {
     this.#world = world;
   }
 
-  /** Returns the changes that have made these versions. Direct writes have none. */
+  /** Returns the changes that have made these versions. What was found in a key has none. */
   listChanges(layers: readonly ConfigLayer[]): ChangeHistory[] {
     return layers.flatMap((layer) => this.#byVersion.get(nameVersion(layer)) ?? []);
   }

@@ -1,5 +1,5 @@
 /** One seed: operators change configurations among faults, then everything heals, and one more change must succeed. */
-import { utf8 } from '@muster/base';
+import { utf8, utf8Text } from '@muster/base';
 import { type ConfigRollout, KvError, toRolloutExitStatus } from '@muster/contract';
 import { Tally } from '../calls/tally.ts';
 import { Cluster, type Server } from './cluster.ts';
@@ -66,6 +66,7 @@ class Run {
 
     await this.#heal();
     await this.#checkAgreement(true);
+    await this.#checkCopies();
     await this.#writeAll();
     await this.#checkAgreement(false);
   }
@@ -127,10 +128,10 @@ class Run {
     const [cluster, fleet] = [this.#cluster, this.#fleet];
     const drawMs = () => prng.pick([200, 2000, 6000, FAULT_MS]);
 
-    const writeDirectly = () => {
+    const writePastServers = () => {
       const layer = prng.pick([LAYERS[0], LAYERS[1]]);
       const text = this.#drawText(layer, false);
-      this.#world.note(`direct write of ${text}`);
+      this.#world.note(`${text} is put past the servers`);
       void cluster.store.model.put({ key: utf8(`config/${layer.name}`), value: utf8(text) });
     };
     const backUpOrRestore = () => {
@@ -164,7 +165,7 @@ class Run {
       () => cluster.restartAll(drawMs()),
       () => cluster.fill(drawMs()),
       backUpOrRestore,
-      writeDirectly,
+      writePastServers,
       () => fleet.pick()?.end(prng.pick(['left', 'lost'])),
       () => fleet.hang(drawMs()),
       () => fleet.disconnect(drawMs()),
@@ -228,6 +229,16 @@ class Run {
       calmMs = isCalm() ? calmMs + 1000 : 0;
     }
     world.note('healed');
+  }
+
+  async #checkCopies(): Promise<void> {
+    const { configs } = this.#world.prng.pick(this.#cluster.servers);
+    for (const { name, ns } of [LAYERS[0], LAYERS[1]]) {
+      const { value } = await configs.read({ names: [name], ns }, {});
+      const [kv] = (await this.#cluster.store.model.range({ key: utf8(`config/${name}`) })).kvs;
+      const copy = kv && utf8Text(kv.value);
+      if (copy !== value.json) this.#world.fail('copy', `config/${name} holds ${copy}, and not ${value.json}`);
+    }
   }
 
   async #checkAgreement(isExcusable: boolean): Promise<void> {

@@ -12,6 +12,7 @@ export const PROMISES = {
   confirmed: 'Status 0 means that every reader has the change.',
   settled: 'After healing, every change ends, and the next one succeeds.',
   agreement: 'After healing, all readers have the promoted value.',
+  copy: "After healing, a configuration's key holds its promoted value, whoever has written it.",
   numbers: 'No version number means two values.',
 } as const;
 

@@ -390,7 +390,7 @@ test('a poll of a configuration ends at a change of any layer of its value', asy
     ['PUT', 'configs/shared?ns=prod', '{"b":2}'],
     ['PUT', 'configs/orders?ns=prod', '{"a":"2"}'],
     ['POST', 'configs/orders/rollback?ns=prod'],
-    ['PUT', 'kv/config/orders', '{"a":1,"c":1}'],
+    ['PUT', 'configs/orders', '{"a":1,"c":1}'],
     ['DELETE', 'configs/shared?ns=prod'],
     ['DELETE', 'configs/orders?ns=prod'],
   ];
