@@ -158,7 +158,7 @@ function advanceHead(head: Head, ended: Version): Head {
   if (!isPromoted(ended)) return next;
 
   const hasCopies = isFound ? (head.hasCopies ?? ended.copied) : true;
-  return { ...next, current, hasCopies, applied: ended.applied ? sourceHash : head.applied };
+  return { ...next, current, hasCopies, ...(ended.applied && { applied: sourceHash, owner: ended.owner }) };
 }
 
 /** Chooses the versions that a history has no room for. `all` has the oldest first. */
