@@ -1956,6 +1956,7 @@ paths:
             application/toml: { schema: { type: string } }
             text/x-java-properties: { schema: { type: string } }
             text/x-dotenv: { schema: { type: string } }
+            application/octet-stream: { schema: { type: string, format: binary } }
         "304": { $ref: "#/components/responses/NotModified" }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
@@ -2010,7 +2011,7 @@ paths:
         description: |
           The text. A generated client sends a file's bytes as `application/octet-stream`, with `format`. These content
           types need no `format`: `application/yaml`, `application/toml`, `text/x-java-properties`, `text/x-dotenv` and
-          `text/plain`.
+          `text/plain`. Without `format`, a stream of bytes that is no text is `binary`.
         content:
           # Some generators cannot send the types of the formats, and warn if they are listed here.
           application/octet-stream: { schema: { type: string, format: binary } }
@@ -4294,8 +4295,8 @@ components:
       maxLength: 2048
     ConfigFormat:
       type: string
-      description: How a text is written. `json` may have comments, and the value of `text` is one string.
-      enum: [json, yaml, toml, properties, env, text]
+      description: How a text is written. `json` may have comments, and the value of `text` is one string. The value of `binary` is an object whose member `$base64` has the bytes.
+      enum: [json, yaml, toml, properties, env, text, binary]
     ConfigLayer:
       type: object
       description: One version of what a namespace or a lane lays over a configuration.
@@ -4898,7 +4899,7 @@ components:
           description: The text. By default `textBase64` has it.
         textBase64:
           type: string
-          description: The file's bytes in base64, whose encoding the server then checks. By default `text` has them.
+          description: The file's bytes in base64, whose encoding the server checks unless the format is `binary`. By default `text` has them.
         secret:
           type: boolean
           description: Makes the configuration a secret. By default it stays what it is, and `false` makes a deleted secret public.

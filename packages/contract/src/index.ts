@@ -79,6 +79,11 @@ export {
   findFormatOfMediaType,
   getFormatOfFile,
   isConfigFormat,
+  type TextFormat,
+  isBinary,
+  getFormatOfContent,
+  encodeBinaryValue,
+  decodeBinaryValue,
 } from './config-formats.ts';
 export {
   CONFIG_HEADS_PREFIX,

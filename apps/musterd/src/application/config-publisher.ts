@@ -1,6 +1,6 @@
 /** Applies the `config/` folder beside `muster.yaml` to the project's own registry, at the start of `up` and at each save. */
 import { existsSync, readdirSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join, parse, relative } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { orElse, printableLines, waitAtMost } from '@muster/base';
 import { readConfigFolder } from '@muster/cli/config-folder';
@@ -119,7 +119,7 @@ export class ConfigPublisher {
 
   /** Starts a change if a file differs from what was last sent, or has gone. A file that was refused is thus sent again. */
   async #apply(files: readonly File[], isSave: boolean): Promise<ConfigRollout | undefined> {
-    const changed = files.filter(({ file, text }) => this.#sent?.get(file) !== text);
+    const changed = files.filter((file) => this.#sent?.get(file.file) !== getContent(file));
     if (changed.length === 0 && files.length === this.#sent?.size) {
       this.#lastProblem = undefined;
       return undefined;
@@ -134,7 +134,7 @@ export class ConfigPublisher {
       if (isOutage(error)) return undefined;
     }
 
-    this.#sent = new Map(files.map(({ file, text }) => [file, text]));
+    this.#sent = new Map(files.map((file) => [file.file, getContent(file)]));
     return rollout;
   }
 
@@ -219,13 +219,15 @@ export class ConfigPublisher {
     const selection = this.#select();
     const others = orElse(() => readdirSync(this.#folder), [])
       .filter((name) => !name.startsWith('.') && getFormatOfFile(name) !== 'text')
-      .filter((name) => !isSelected(selection, [name], false));
+      .filter((name) => !isSelected(selection, [parse(name).name], false));
     if (this.#listed || others.length === 0) return;
 
     const rule = `only the files of ${this.#folder}/ that \`configs\` names in ${this.#source.file} are applied`;
     this.#say(`${rule}, and not ${abridgeList(others)}`);
   }
 }
+
+const getContent = ({ text, textBase64 }: File) => text ?? textBase64;
 
 function describeError({ message, problem }: MusterError): string {
   return String(problem?.detail ?? message);

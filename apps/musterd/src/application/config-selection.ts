@@ -1,5 +1,4 @@
 /** Which files of `config/` are Muster's. Many frameworks keep their own settings in a folder of that name, with passwords among them. */
-import { extname } from 'node:path';
 
 export type Selection = {
   /** The names of the configurations. A star at the end of one stands for any rest. */
@@ -8,7 +7,7 @@ export type Selection = {
   readonly namespaces: readonly string[];
 };
 
-/** Tells whether a file is selected, or a folder may hold such a file. `path` has the segments below `config/`. */
+/** Tells whether a file is selected, or a folder may hold such a file. `path` has the segments below `config/`, and for a file ends as its name does. */
 export function isSelected(
   { names, namespaces }: Selection,
   path: readonly string[],
@@ -23,9 +22,7 @@ export function isSelected(
     return names.some((name) => name.startsWith(prefix) || matches(name, prefix));
   }
 
-  const file = rest.join('/');
-  const stem = file.slice(0, file.length - extname(file).length);
-  return names.some((name) => matches(name, stem));
+  return names.some((name) => matches(name, rest.join('/')));
 }
 
 function matches(pattern: string, name: string): boolean {

@@ -1,7 +1,7 @@
 /** Turns the values of a service's `configs` into files and variables, and runs the commands that see them. */
 import { join } from 'node:path';
 import { ConfigMistake, toVariables, writeConfig } from '@muster/configs/values';
-import { type ConfigSelection, getFormatOfFile } from '@muster/contract';
+import { type ConfigSelection, decodeBinaryValue, getFormatOfFile } from '@muster/contract';
 import { FieldError } from '@muster/services';
 import type {
   Command,
@@ -180,7 +180,7 @@ export function checkValues(
 
 /** Leaves out a value without a text. Throws a `ConfigMistake`, which quotes no value. */
 function convertValues(spec: ServiceSpec, values: ConfigValues) {
-  const files = new Map<string, string>();
+  const files = new Map<string, string | Uint8Array>();
   const variables = new Map<string, string>();
   /** What has set each variable. */
   const setters = new Map(listProxyVariables(spec).map((name) => [name, "Muster's proxy"]));
@@ -189,10 +189,12 @@ function convertValues(spec: ServiceSpec, values: ConfigValues) {
     const text = values[index]?.text;
     if (text === undefined) continue;
 
+    const bytes = decodeBinaryValue(text);
     if (target !== undefined) {
-      files.set(target, writeConfig(getFormatOfFile(target), text));
+      files.set(target, bytes ?? writeConfig(getFormatOfFile(target), text));
       continue;
     }
+    if (bytes) throw new ConfigMistake(`${source.join()} is a binary file, which needs a target`);
 
     for (const [name, value] of Object.entries(toVariables(text))) {
       const rival = setters.get(name);

@@ -13,11 +13,12 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { orElse } from '@muster/base';
 import { removeAtExit } from '@muster/cli/watchdog';
 
 /** The content of each file, by its path within the folder. */
-export type Files = ReadonlyMap<string, string>;
+export type Files = ReadonlyMap<string, string | Uint8Array>;
 
 export class PrivateFolder {
   /** systemd removes a unit's `RuntimeDirectory` also when it kills the watchdog. */
@@ -26,7 +27,7 @@ export class PrivateFolder {
     `musterd-config-${crypto.randomUUID()}`,
   );
   readonly #release = removeAtExit(this.path);
-  readonly #written = new Map<string, string>();
+  readonly #written = new Map<string, string | Uint8Array>();
   /** While this is open, no other folder gets the same inode. */
   #descriptor: number | undefined;
 
@@ -36,7 +37,7 @@ export class PrivateFolder {
 
     for (const [name, content] of files) {
       const path = join(this.path, name);
-      const isCurrent = this.#written.get(name) === content && lstatSync(path, { throwIfNoEntry: false });
+      const isCurrent = isDeepStrictEqual(this.#written.get(name), content) && lstatSync(path, { throwIfNoEntry: false });
       if (!isCurrent) replaceFile(path, content);
       this.#written.set(name, content);
     }
@@ -70,7 +71,7 @@ export class PrivateFolder {
 }
 
 /** A new file is for its owner alone. A replaced one keeps the owner and the mode that the program's command may have given it. */
-function replaceFile(path: string, content: string): void {
+function replaceFile(path: string, content: string | Uint8Array): void {
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
   const before = lstatSync(path, { throwIfNoEntry: false });
   const temporary = join(dirname(path), `.${crypto.randomUUID()}`);

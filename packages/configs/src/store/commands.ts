@@ -1,5 +1,5 @@
 /** Writes the changes that clients ask for. A change begins as an offer, and its rollout decides the rest. */
-import { type ConfigDrift, type ConfigFormat, KvError } from '@muster/contract';
+import { type ConfigDrift, type ConfigFormat, KvError, toBase64 } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { type PlanOptions, startProgress } from '../progress/plan.ts';
 import { type ApplyPlan, ApplyPlanner, type ApplyRequest, planClaims } from './apply.ts';
@@ -32,7 +32,8 @@ export type WriteOptions = PlanOptions & {
 
 export type LayerText = LayerId & {
   readonly format: ConfigFormat;
-  readonly text: string;
+  /** Bytes must be UTF-8, unless the format is `binary`. */
+  readonly text: string | Uint8Array;
   readonly secret?: boolean | undefined;
 };
 
@@ -76,7 +77,8 @@ export class ConfigCommands {
   ): Promise<Written> {
     const id = toLayerId(layer);
     await this.#parts.access.checkPublish([id], call);
-    const file = { ...id, format, text, ...(secret !== undefined && { secret }) };
+    const content = typeof text === 'string' ? { text } : { textBase64: toBase64(text) };
+    const file = { ...id, format, ...content, ...(secret !== undefined && { secret }) };
     const edits = await parseFiles([file], this.#parts.worker, call);
     return this.#write({ action: 'set', ids: [id], listEdits: () => edits }, options, call);
   }

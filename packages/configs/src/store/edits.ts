@@ -82,7 +82,10 @@ async function parseFile(
   worker: ConfigWorker,
   call: CallOptions,
 ): Promise<Content> {
-  const source = text ?? decodeVerbatim(Buffer.from(textBase64 ?? '', 'base64'));
+  const getBytes = () => (text === undefined ? Buffer.from(textBase64 ?? '', 'base64') : Buffer.from(text));
+  if (format === 'binary') return worker.run(call, 'parseBinary', getBytes());
+
+  const source = text ?? decodeVerbatim(getBytes());
   if (!source.isWellFormed())
     throw new ConfigMistake('the text has half of a surrogate pair, which UTF-8 cannot hold');
 

@@ -1,11 +1,14 @@
 import { orElse } from '@muster/base';
-import { type ConfigFormat, decodeVerbatim, parseExactJson, writeJson } from '@muster/contract';
+import { type ConfigFormat, decodeVerbatim, isBinary, parseExactJson, writeJson } from '@muster/contract';
 import { checkPlainJson } from '../values/index.ts';
+import { toBinaryContent } from './binary.ts';
 import { hashSource, hashValue } from './hashes.ts';
 
 /** Makes a version's text of whatever a key has held. It is JSON if it can be read as that. */
 export function readStoredValue(bytes: Uint8Array) {
-  const source = orElse(() => decodeVerbatim(bytes), Buffer.from(bytes).toString());
+  if (isBinary(bytes)) return toBinaryContent(bytes);
+
+  const source = decodeVerbatim(bytes);
   const value = orElse(() => checkPlainJson(source), undefined) ?? orElse(() => dropRepeatedNames(source), undefined);
 
   const format: ConfigFormat = value === undefined ? 'text' : 'json';

@@ -4,12 +4,14 @@
  */
 import type { ConfigFormat } from '@muster/contract';
 import { mergeLayers, parseConfig, writeAsSpelled } from '../values/index.ts';
+import { parseBinary } from './binary.ts';
 import { compare, findOrigins, sampleOverrides, summarize } from './comparisons.ts';
 import { hashSource, hashValue } from './hashes.ts';
 import { readStoredValue } from './stored-value.ts';
 
 export const TASKS = {
   parse,
+  parseBinary,
   merge,
   compare,
   summarize,

@@ -73,9 +73,9 @@ type Conditions = {
 };
 
 type Source = {
-  /** The text, which is kept as it is written. */
-  readonly text: string;
-  /** The format of the text. Default: `json`. */
+  /** The text or a file's bytes, which are kept as they are. */
+  readonly text: string | Uint8Array;
+  /** The format of the text. Default: `json` for a string, and `binary` for bytes. */
   readonly format?: ConfigFormat | undefined;
   /** Makes the configuration a secret, in all its layers. By default it stays what it is, and `false` makes a deleted secret public. */
   readonly secret?: boolean | undefined;
@@ -122,6 +122,11 @@ export const configs = {
     return { ...locate(layer, '', { source: true, version }), isText: true };
   },
 
+  /** Works like `source`, but gives the bytes, which a binary file needs. */
+  bytes(layer: Layer, { version }: Version = {}): ApiRequest<Uint8Array> {
+    return { ...locate(layer, '', { source: true, version }), isBytes: true };
+  },
+
   /** Says from which layer each value comes. */
   layers(layer: Layer, { over }: Over = {}): ApiRequest<ConfigOrigins> {
     return locate(layer, '/layers', { over });
@@ -129,7 +134,7 @@ export const configs = {
 
   /** Writes one layer. */
   set(layer: Layer, source: Source, options: ChangeOptions & Conditions = {}): ApiRequest<ConfigRollout> {
-    const { text, format = 'json', secret } = source;
+    const { text, format = typeof text === 'string' ? 'json' : 'binary', secret } = source;
     return change({ method: 'PUT', ...locate(layer, '', { format, secret }), body: text }, options);
   },
 

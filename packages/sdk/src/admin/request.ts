@@ -24,10 +24,12 @@ export type ApiRequest<T = unknown> = {
   readonly query?: Query;
   /** Headers to send besides the client's own. Default: none. */
   readonly headers?: Readonly<Record<string, string>>;
-  /** An object is sent as JSON, and a string as plain text. Default: no body. */
+  /** An object is sent as JSON, a string as plain text, and a `Uint8Array` as it is. Default: no body. */
   readonly body?: object | string;
   /** Leaves the body of the response as text, even if it is JSON. Default: false. */
   readonly isText?: boolean;
+  /** Leaves the body of the response as bytes. Default: false. */
+  readonly isBytes?: boolean;
   /** The milliseconds that `send` allows a request which waits at the server. Default: the client's `timeout`. */
   readonly timeout?: number;
   /** The server holds the request until something changes, so a late response is no reason to ask another member. Default: false. */
@@ -56,14 +58,19 @@ export function encodeQuery(query: Query = {}): string {
 
 /** Returns the request as it goes over the wire, without the client's own headers and credentials. */
 export function encodeRequest({ method = 'GET', path, query, headers, body }: ApiRequest) {
-  const isText = typeof body === 'string';
-  const type = isText ? 'text/plain; charset=utf-8' : 'application/json';
+  const encoded = body === undefined ? undefined : encodeBody(body);
   return {
     method,
     path: path + encodeQuery(query),
-    headers: { ...(body !== undefined && { 'content-type': type }), ...headers },
-    ...(body !== undefined && { body: isText ? body : JSON.stringify(body) }),
+    headers: { ...(encoded && { 'content-type': encoded.type }), ...headers },
+    ...(encoded && { body: encoded.body }),
   };
+}
+
+function encodeBody(body: object | string): { type: string; body: string | Uint8Array } {
+  if (typeof body === 'string') return { type: 'text/plain; charset=utf-8', body };
+  if (body instanceof Uint8Array) return { type: 'application/octet-stream', body };
+  return { type: 'application/json', body: JSON.stringify(body) };
 }
 
 /**
@@ -143,7 +150,8 @@ async function limit<T>(
   }
 }
 
-function readBody({ isText }: ApiRequest, response: HttpResponse): unknown {
+function readBody({ isText, isBytes }: ApiRequest, response: HttpResponse): unknown {
+  if (isBytes) return response.body;
   if (isText && response.status !== 304) return utf8Text(response.body);
   const isJson = response.body.length > 0 && response.header('content-type')?.includes('json');
   return isJson ? parseJsonBody(response) : utf8Text(response.body) || undefined;

@@ -27,7 +27,7 @@ export const applyFolder: Run<typeof APPLY_FLAGS> = async (call) => {
 
   const { files, skipped } = await readConfigFolder(folder, ns);
   for (const file of skipped)
-    call.io.err(`Warning: ${printable(file)} is left out, because it has no extension\n`);
+    call.io.err(`Warning: ${printable(file)} is left out, because it is hidden: name it as in orders.env\n`);
   if (files.length === 0)
     throw new Failure(
       `${folder} has no file such as orders.yaml, so nothing was written or deleted`,

@@ -1,14 +1,17 @@
-/** Reads the folder of `config apply`, which holds `NAME.EXT` and `NAMESPACE/NAME.EXT`. */
+/** Reads the folder of `config apply`, which holds `NAME.EXT` and `NAMESPACE/NAME.EXT`, with or without the extension. */
 
 import { readdir, readFile, realpath, stat } from 'node:fs/promises';
-import { extname, join } from 'node:path';
+import { extname, join, parse } from 'node:path';
+import { groupBy } from '@muster/base';
 import {
   type ConfigFormat,
   DEFAULT_NAMESPACE,
   decodeVerbatim,
+  getFormatOfContent,
   getFormatOfFile,
   isConfigName,
   isNamespace,
+  toBase64,
 } from '@muster/contract';
 import { Failure, refuseFile } from '../../process/failure.ts';
 
@@ -18,15 +21,19 @@ const ENTRIES_MAX = 50_000;
 
 /** Hidden files, which include the `..data` of a mounted ConfigMap, and what editors and file managers leave behind. */
 const LITTER = /^[.#]|~$|\.(bak|old|orig|rej|save|swp|tmp)$|^(thumbs\.db|desktop\.ini)$/i;
-const DOCUMENTATION = /^readme(\.|$)|\.md$/i;
+const DOCUMENTATION = /^readme(\.|$)/i;
+/** Such a file may be meant as a layer, or hold a developer's own passwords. */
+const HIDDEN_ENV = /^\.env(\.|$)/i;
 
 /** One layer, as `configs.apply` of the SDK takes it. */
 type FolderFile = {
   readonly name: string;
   readonly ns: string;
   readonly format: ConfigFormat;
-  /** The file's content, with any byte order mark. */
-  readonly text: string;
+  /** The file's content, with any byte order mark, unless it is binary. */
+  readonly text?: string;
+  /** The content of a binary file. */
+  readonly textBase64?: string;
   /** The file's path, for messages. It begins with the folder as that was given. */
   readonly file: string;
 };
@@ -34,7 +41,7 @@ type FolderFile = {
 export type ConfigFolder = {
   /** They are sorted by their paths, and there may be none. */
   readonly files: readonly FolderFile[];
-  /** The paths of the files that were left out because they have no extension. */
+  /** The paths of the files such as `.env`, which were left out because they are hidden. */
   readonly skipped: readonly string[];
 };
 
@@ -48,32 +55,29 @@ export async function readConfigFolder(
   ns = DEFAULT_NAMESPACE,
   includes: Walk['includes'] = () => true,
 ): Promise<ConfigFolder> {
-  const walk: Walk = { folder, includes, paths: [], problems: [], entries: 0, bytes: 0 };
+  const walk: Walk = { folder, includes, entries: [], skipped: [], problems: [], count: 0 };
   await collectPaths(walk, [], []).catch((error) => {
     throw error instanceof Failure
       ? error
       : new Failure(`cannot read the folder ${folder}: ${error.message}`);
   });
 
-  const { problems } = walk;
-  const layers = new Map<string, FolderFile>();
-  const skipped: string[] = [];
-  for (const path of walk.paths) {
-    const file = join(folder, ...path);
-    if (extname(file) === '') {
-      skipped.push(file);
-      continue;
-    }
+  const { problems, skipped } = walk;
+  const entries = nameEntries(walk.entries).filter(({ path }) => includes(path, false));
+  if (entries.reduce((sum, { bytes = 0 }) => sum + bytes, 0) > APPLY_BYTES_MAX) throw refuseSize(folder);
 
+  const layers = new Map<string, FolderFile>();
+  for (const { path, file, bytes } of entries) {
     try {
+      if (bytes === undefined) throw new Error('expected a file, a folder, or a link to one');
+
       const layer = nameLayer(path, ns);
       const key = `${layer.ns}/${layer.name}`;
       const twin = layers.get(key);
       if (twin)
         throw new Error(`${twin.file} is ${layer.name} in the namespace ${layer.ns} too: keep only one`);
 
-      const text = decodeVerbatim(await readFile(file));
-      layers.set(key, { ...layer, format: getFormatOfFile(file), text, file });
+      layers.set(key, { ...layer, ...(await readContent(file)), file });
     } catch (error) {
       problems.push(`${file}: ${(error as Error).message}`);
     }
@@ -83,17 +87,34 @@ export async function readConfigFolder(
   return { files: [...layers.values()], skipped };
 }
 
+const refuseSize = (folder: string) =>
+  refuseFile(folder, [`it has more than ${ENTRIES_MAX} files or 32 MiB: apply it in parts`]);
+
+async function readContent(file: string): Promise<Pick<FolderFile, 'format' | 'text' | 'textBase64'>> {
+  const bytes = await readFile(file);
+  const format = getFormatOfContent(file, bytes);
+  return format === 'binary' ? { format, textBase64: toBase64(bytes) } : { format, text: decodeVerbatim(bytes) };
+}
+
+/** Anything in the folder that is no folder. */
+type Entry = {
+  /** The segments of its path below the folder. */
+  readonly path: readonly string[];
+  /** Its path for messages and for reading. */
+  readonly file: string;
+  /** Its size. It is absent for what is no file, such as a broken link. */
+  readonly bytes: number | undefined;
+};
+
 type Walk = {
   readonly folder: string;
-  /** Tells whether a file or a folder counts. */
+  /** Tells whether a folder or a file counts. The path of a file ends as the name of its configuration does. */
   readonly includes: (path: readonly string[], isFolder: boolean) => boolean;
-  /** The files found so far, each as the segments of its path below `folder`. */
-  readonly paths: (readonly string[])[];
+  readonly entries: Entry[];
+  readonly skipped: string[];
   readonly problems: string[];
   /** The number of files and folders seen so far. */
-  entries: number;
-  /** The size of the files in `paths` that have an extension. */
-  bytes: number;
+  count: number;
 };
 
 /** `parents` are the real paths of the folders above `path`, by which a loop of links is found. */
@@ -105,24 +126,32 @@ async function collectPaths(walk: Walk, path: readonly string[], parents: readon
     return;
   }
 
-  const names = (await readdir(folder)).filter((name) => !LITTER.test(name) && !DOCUMENTATION.test(name));
-  for (const name of names.sort()) {
-    const entry = await stat(join(folder, name)).catch(() => undefined);
-    if (!walk.includes([...path, name], entry?.isDirectory() ?? false)) continue;
+  const names = (await readdir(folder)).sort();
+  walk.skipped.push(...names.filter((name) => HIDDEN_ENV.test(name)).map((name) => join(folder, name)));
+  for (const name of names.filter((name) => !LITTER.test(name) && !DOCUMENTATION.test(name))) {
+    if (++walk.count > ENTRIES_MAX) throw refuseSize(walk.folder);
 
-    if (entry?.isDirectory()) {
-      await collectPaths(walk, [...path, name], [...parents, real]);
-    } else if (entry?.isFile()) {
-      walk.paths.push([...path, name]);
-      if (extname(name) !== '') walk.bytes += entry.size;
-    } else {
-      walk.problems.push(`${join(folder, name)}: expected a file, a folder, or a link to one`);
-    }
-
-    walk.entries++;
-    if (walk.entries > ENTRIES_MAX || walk.bytes > APPLY_BYTES_MAX)
-      throw refuseFile(walk.folder, [`it has more than ${ENTRIES_MAX} files or 32 MiB: apply it in parts`]);
+    const file = join(folder, name);
+    const entry = await stat(file).catch(() => undefined);
+    if (!entry?.isDirectory()) walk.entries.push({ path: [...path, name], file, bytes: entry?.isFile() ? entry.size : undefined });
+    else if (walk.includes([...path, name], true)) await collectPaths(walk, [...path, name], [...parents, real]);
   }
+}
+
+/**
+ * Takes the extensions off the paths. Files whose extension names no format keep it if that alone tells them from another file,
+ * as with `tls.crt` and `tls.key`. All namespaces count, so that a file has the same name in each.
+ */
+function nameEntries(entries: readonly Entry[]): Entry[] {
+  const toStem = ({ path }: Entry) => [...path.slice(0, -1), parse(path.at(-1) as string).name];
+  const toName = (entry: Entry) => toStem(entry).slice(entry.path.length > 1 ? 1 : 0).join('/');
+  const namesakes = groupBy(entries, toName);
+
+  return entries.map((entry) => {
+    const differs = ({ file }: Entry) => extname(file).toLowerCase() !== extname(entry.file).toLowerCase();
+    const keepsExtension = getFormatOfFile(entry.file) === 'text' && namesakes.get(toName(entry))?.some(differs);
+    return keepsExtension ? entry : { ...entry, path: toStem(entry) };
+  });
 }
 
 /** The first folder of a path is a namespace, and further folders are part of the name. Throws if either is invalid. */
@@ -136,8 +165,7 @@ function nameLayer(path: readonly string[], topNs: string): Pick<FolderFile, 'na
   const [ns = '', ...segments] = isAtTop ? [topNs, ...path] : path;
   if (!isNamespace(ns)) throw new Error('expected a folder that is named as a namespace, such as prod');
 
-  const fileName = segments.join('/');
-  const name = fileName.slice(0, -extname(fileName).length);
+  const name = segments.join('/');
   if (!isConfigName(name)) throw new Error('expected a name such as orders.yaml, without @ or spaces');
   return { name, ns };
 }

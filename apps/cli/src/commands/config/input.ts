@@ -1,13 +1,13 @@
 /** Finds the text of `config set`, and its format. */
 
-import { createReadStream } from 'node:fs';
+import { createReadStream, statSync } from 'node:fs';
 import { extname } from 'node:path';
-import { rawBytes } from '@muster/base';
+import { orElse, rawBytes, utf8Text } from '@muster/base';
 import {
   CONFIG_FORMATS,
   type ConfigFormat,
   decodeVerbatim,
-  getFormatOfFile,
+  getFormatOfContent,
   isConfigFormat,
 } from '@muster/contract';
 import type { Call } from '../../parser/command.ts';
@@ -19,7 +19,8 @@ const FORMAT_NAMES = Object.keys(CONFIG_FORMATS).join(', ');
 const STANDARD_INPUT = 'standard input';
 
 export type Input = {
-  readonly text: string;
+  /** A binary file has bytes. */
+  readonly text: string | Uint8Array;
   readonly format: ConfigFormat;
   /** What messages call it. */
   readonly origin: string;
@@ -30,25 +31,35 @@ export async function readConfigInput({ args, flags, io }: Call<typeof SET_FLAGS
   if (given !== undefined && flags.file !== '') throw badArgs('config set takes a text or --file, not both');
 
   const path = flags.file === '-' ? '' : flags.file;
-  const format = chooseFormat(flags.format, path);
+  const named = parseFormat(flags.format);
+  const format = named ?? 'json';
   if (given !== undefined) return decode(rawBytes(given), format, `the value for ${name}`);
-  if (path !== '') return decode(await readBytes(createReadStream(path), path), format, path);
+  if (path !== '') {
+    const bytes = await readBytes(createReadStream(path), path);
+    return decode(bytes, named ?? chooseFormat(path, bytes), path);
+  }
 
   // In most formats an empty text is valid, so a failed command before the pipe would erase all values.
   const bytes = await readBytes(io.stdin, STANDARD_INPUT);
   if (bytes.length === 0) throw refuseFile(STANDARD_INPUT, ['it is empty']);
 
   const input = decode(bytes, format, STANDARD_INPUT);
-  return flags.format === '' ? { ...input, text: input.text.trimEnd() } : input;
+  return named ? input : { ...input, text: (input.text as string).trimEnd() };
 }
 
-function chooseFormat(given: string, path: string): ConfigFormat {
+function parseFormat(given: string): ConfigFormat | undefined {
   if (isConfigFormat(given)) return given;
   if (given !== '') throw badArgs(`--format ${given}: expected one of ${FORMAT_NAMES}`);
-  if (path === '') return 'json';
+  return undefined;
+}
 
-  const format = getFormatOfFile(path);
-  if (format === 'text' && extname(path) === '')
+/** A pipe or a temporary file has no extension either, and its values must not reach the readers as one string. */
+function chooseFormat(path: string, bytes: Uint8Array): ConfigFormat {
+  const format = getFormatOfContent(path, bytes);
+  if (format !== 'text' || extname(path) !== '') return format;
+
+  const isJson = typeof orElse(() => JSON.parse(utf8Text(bytes)), undefined) === 'object';
+  if (isJson || !statSync(path).isFile())
     throw badArgs(`${path} has no extension, so name its format with --format: ${FORMAT_NAMES}`);
   return format;
 }
@@ -71,7 +82,7 @@ async function readBytes(stream: AsyncIterable<Buffer>, origin: string): Promise
 
 function decode(bytes: Uint8Array, format: ConfigFormat, origin: string): Input {
   try {
-    return { text: decodeVerbatim(bytes), format, origin };
+    return { text: format === 'binary' ? bytes : decodeVerbatim(bytes), format, origin };
   } catch (error) {
     throw refuseFile(origin, [(error as Error).message]);
   }

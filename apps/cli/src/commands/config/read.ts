@@ -1,7 +1,7 @@
 /** `config get`, `history` and `diff`. */
 
 import { printable, printableLines } from '@muster/base';
-import type { ConfigOrigins, ConfigVersion } from '@muster/contract';
+import { type ConfigOrigins, type ConfigVersion, decodeBinaryValue, decodeVerbatim, toBase64 } from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
 import { findProblem, type RegistryClient } from '../../client/registry.ts';
 import type { Call, Run } from '../../parser/command.ts';
@@ -30,7 +30,7 @@ export const showConfig: Run<typeof GET_FLAGS> = async (call) => {
   const { body: text, header } = await sendAbout(registry, layer, configs.get(layer, { version: wanted }));
   const version = wanted ?? Number(header('muster-config-version'));
   return {
-    simple: () => [toOutput(call, text.endsWith('\n') ? text : `${text}\n`)],
+    simple: () => [toOutput(call, decodeBinaryValue(text) ?? (text.endsWith('\n') ? text : `${text}\n`))],
     json: () => ({ ...layer, version, text }),
   };
 };
@@ -46,15 +46,14 @@ async function showSource(
     wanted === undefined ? (await sendAbout(registry, layer, configs.layers(layer))).body : undefined;
   if (origins && call.printer.format === 'simple') call.io.err(formatOrigins(origins));
 
-  const { body: text = '', header } = await sendAbout(
-    registry,
-    layer,
-    configs.source(layer, { version: wanted }),
-  );
+  const { body, header } = await sendAbout(registry, layer, configs.bytes(layer, { version: wanted }));
   const version = wanted ?? Number(header('muster-config-version'));
+  const format = header('muster-config-format');
+  const text = format === 'binary' ? undefined : decodeVerbatim(body);
+  const content = text === undefined ? { textBase64: toBase64(body) } : { text };
   return {
-    simple: () => [toOutput(call, text)],
-    json: () => ({ ...layer, version, format: header('muster-config-format'), text, ...origins }),
+    simple: () => [toOutput(call, text ?? body)],
+    json: () => ({ ...layer, version, format, ...content, ...origins }),
   };
 }
 
@@ -67,8 +66,10 @@ function formatOrigins({ layers, values }: ConfigOrigins): string {
 }
 
 /** A pipe or a file gets the text byte for byte. A terminal gets no control characters. */
-function toOutput({ io }: Call, text: string): string {
-  return io.outIsTerminal ? printableLines(text.replaceAll('\r\n', '\n')) : text;
+function toOutput({ io }: Call, content: string | Uint8Array): string | Uint8Array {
+  if (!io.outIsTerminal) return content;
+  if (typeof content === 'string') return printableLines(content.replaceAll('\r\n', '\n'));
+  return `A binary file of ${content.length} bytes. To get it, redirect the output to a file.\n`;
 }
 
 export const showHistory: Run<typeof LAYER_FLAGS> = async (call) => {

@@ -1,4 +1,5 @@
 /** The dialogs that change a layer. Each stays open until the readers have checked the value, so that a refusal loses no text. */
+import { rawBytes } from '@muster/base';
 import { CONFIG_FORMATS, type ConfigFormat, type ConfigRollout, type ConfigSummary } from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
 import { useState } from 'preact/hooks';
@@ -118,7 +119,7 @@ export function EditLayer(props: WriteProps & { readonly known: ConfigSummary | 
     if (text.trim() === '') return new Error('The text is empty.');
     if (trial instanceof Error) return trial;
     const options = { ...said, ...condition, ...trial, ifVersion };
-    return configs.set(layer, { text, format, secret: secret || undefined }, options);
+    return configs.set(layer, { text: format === 'binary' ? rawBytes(text) : text, format, secret: secret || undefined }, options);
   };
   return (
     <ActionDialog

@@ -119,13 +119,13 @@ function Text({ layer, source }: { readonly layer: Layer; readonly source: Sourc
   if (source === 'hidden') return <EmptyCard title="You may not read this text" />;
   if (source === 'missing') return <EmptyCard title={`There is no text for ${namePlace(layer)}`} />;
 
-  const [extension] = CONFIG_FORMATS[source.format].extensions;
-  return <ValueCard title="Text" name={`${layer.name}.${extension}`} value={source.text} />;
+  const name = [layer.name, ...CONFIG_FORMATS[source.format].extensions.slice(0, 1)].join('.');
+  return <ValueCard title={source.format === 'binary' ? 'File' : 'Text'} name={name} value={source.text} />;
 }
 
 /** The value of a configuration of plain text is the text of its topmost layer, which has no fields to list. */
 function MergedValue({ origins: { layers, values } }: { readonly origins: ConfigOrigins }) {
-  if (layers.length === 1 && layers[0]?.format === 'text') return null;
+  if (layers.length === 1 && ['text', 'binary'].includes(layers[0]?.format ?? '')) return null;
 
   const columns: readonly Column<ConfigOrigins['values'][number]>[] = [
     { title: 'Field', class: 'mono', cell: ({ path }) => visible(path) || 'the whole value' },

@@ -1,4 +1,5 @@
 /** Reads one layer of a configuration, and says what the user may do with it. */
+import { rawText } from '@muster/base';
 import { type ConfigFormat, type ConfigSummary, DEFAULT_NAMESPACE, toConfigLayerKey } from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
 import { toLaneNamespace } from '@muster/services';
@@ -17,7 +18,7 @@ export type Layer = {
 
 /** The text of one version. */
 export type Source = {
-  /** The text as it was written. */
+  /** The text as it was written, or the `rawText` of a binary file. */
   readonly text: string;
   /** The format in which it is written. */
   readonly format: ConfigFormat;
@@ -56,9 +57,9 @@ export async function loadSummary(name: string, signal: AbortSignal): Promise<Co
 /** Without `version`, it reads the current one. */
 export async function loadSource(layer: Layer, signal: AbortSignal, version?: number): Promise<SourceState> {
   try {
-    const { body, header } = await call(configs.source(layer, { version }), signal);
+    const { body, header } = await call(configs.bytes(layer, { version }), signal);
     return {
-      text: body,
+      text: rawText(body),
       format: header('muster-config-format') as ConfigFormat,
       version: Number(header('muster-config-version')),
       etag: header('etag') as string,

@@ -10,6 +10,7 @@ import {
   describeRolloutFailure,
   EncodingError,
   findFormatOfMediaType,
+  isBinary,
   isHiddenKillSwitch,
   KvError,
 } from '@muster/contract';
@@ -35,8 +36,9 @@ export const CONFIG_CHANGE_HANDLERS = {
   async putConfig(context, request) {
     const id = parseLayer(request);
     const precondition = parsePrecondition(request, id);
-    const text = decodeBody(await request.bytes());
-    const { secret, format = chooseFormat(request.header('content-type'), text) } = request.query;
+    const bytes = await request.bytes();
+    const { secret, format = chooseFormat(request.header('content-type'), bytes) } = request.query;
+    const text = format === 'binary' ? bytes : decodeBody(bytes);
 
     return write(context, request, (options) =>
       context.configs.set({ ...id, format, text, secret }, { ...options, precondition }, request.call),
@@ -179,10 +181,14 @@ function decodeBody(bytes: Uint8Array): string {
 }
 
 /** `fetch` and other clients send any string as `text/plain`. JSON would then reach the readers as one string. */
-function chooseFormat(contentType: string | undefined, text: string): ConfigFormat {
+function chooseFormat(contentType: string | undefined, bytes: Uint8Array): ConfigFormat {
   const format = findFormatOfMediaType(contentType ?? '') ?? 'json';
-  const isMislabeled =
-    format === 'text' && /^\s*[[{]/.test(text) && orElse(() => JSON.parse(text), undefined);
+  // Generated clients send every body as a stream of bytes.
+  if (format === 'binary') return isBinary(bytes) ? format : 'json';
+  if (format !== 'text') return format;
+
+  const text = decodeBody(bytes);
+  const isMislabeled = /^\s*[[{]/.test(text) && orElse(() => JSON.parse(text), undefined);
   if (!isMislabeled) return format;
 
   throw badRequest(

@@ -7,7 +7,7 @@ import {
   type Selection,
   type Value,
 } from '@muster/configs';
-import { CONFIG_FORMATS, KvError } from '@muster/contract';
+import { CONFIG_FORMATS, decodeBinaryValue, KvError } from '@muster/contract';
 import { isBrowser } from '../../http/origin-policy.ts';
 import { badRequest, problemResponse } from '../../http/problem-details.ts';
 import { emptyReply, type Reply, ReplyHeaders } from '../../http/reply.ts';
@@ -91,7 +91,7 @@ async function getVersion(
   const [mediaType] = CONFIG_FORMATS[format].mediaTypes;
   headers.set('content-type', mediaType.startsWith('text/') ? `${mediaType}; charset=utf-8` : mediaType);
   headers.set('muster-config-format', format);
-  return { status: 200, headers, body: [read.text] };
+  return { status: 200, headers, body: [(format === 'binary' && decodeBinaryValue(read.text)) || read.text] };
 }
 
 async function poll(
