@@ -76,14 +76,14 @@ export { ifAbsent, ifLease, ifModRevision } from './compares.ts';
 export {
   CONFIG_FORMATS,
   type ConfigFormat,
+  decodeBinaryValue,
+  encodeBinaryValue,
   findFormatOfMediaType,
+  getFormatOfContent,
   getFormatOfFile,
+  isBinary,
   isConfigFormat,
   type TextFormat,
-  isBinary,
-  getFormatOfContent,
-  encodeBinaryValue,
-  decodeBinaryValue,
 } from './config-formats.ts';
 export {
   CONFIG_HEADS_PREFIX,
@@ -97,8 +97,8 @@ export {
   decodeConfigVersion,
   describeCopy,
   describePublishing,
-  isOnlyAdopted,
   isConfigName,
+  isOnlyAdopted,
   toConfigHistoryPrefix,
   toConfigLayerKey,
   toConfigSecretKey,
@@ -138,6 +138,7 @@ export {
   ORIGIN_SOURCES,
 } from './gen/names.ts';
 export { JsonText, parseAnyNames, parseExactJson, writeJson } from './json/exact-json.ts';
+export { JSON_DEPTH_MAX, type JsonBody, parseJsonBody, repeatedName } from './json/json-body.ts';
 export {
   hasInexactNumber,
   JSON_PARTS_MAX,
@@ -146,6 +147,7 @@ export {
   passedBound,
 } from './json/json-bounds.ts';
 export { fromBase64, idFromHex, idToHex, leaseIdFromHex, toBase64, toBase64Url } from './json/json-codec.ts';
+export { tokenEnd, tokenStart, valueEnd } from './json/json-tokens.ts';
 export { findLatencyBin } from './latency-bins.ts';
 export {
   CTL_LOCK_HOLDER,

@@ -1,4 +1,5 @@
 /** What the main thread and a worker thread send each other. */
+import { KvError } from '@muster/contract';
 import { ConfigMistake } from '../values/mistake.ts';
 import type { TASKS } from './tasks.ts';
 
@@ -6,14 +7,19 @@ export type Tasks = typeof TASKS;
 
 export type Question = { readonly task: keyof Tasks; readonly args: readonly unknown[] };
 
-/** The clone of an error loses its class and its fields, so a mistake travels as its fields. */
+/** The clone of an error loses its class and its fields, so mistakes and refusals travel as their fields. */
 export type Answer =
-  { readonly result: unknown } | { readonly mistake: object } | { readonly error: unknown };
+  | { readonly result: unknown }
+  | { readonly mistake: object }
+  | { readonly refusal: Pick<KvError, 'code'> & { readonly detail: string } }
+  | { readonly error: unknown };
 
 export async function answer(tasks: Tasks, { task, args }: Question): Promise<Answer> {
   try {
     return { result: await Reflect.apply(tasks[task], undefined, args) };
   } catch (error) {
+    if (error instanceof KvError)
+      return { refusal: { code: error.code, detail: error.detail ?? error.message } };
     return error instanceof ConfigMistake ? { mistake: { ...error, message: error.message } } : { error };
   }
 }
@@ -21,5 +27,6 @@ export async function answer(tasks: Tasks, { task, args }: Question): Promise<An
 /** Returns what the task has returned, or throws what it has thrown. */
 export function unwrap<Result>(answered: Answer): Result {
   if ('result' in answered) return answered.result as Result;
+  if ('refusal' in answered) throw new KvError(answered.refusal.code, answered.refusal);
   throw 'mistake' in answered ? Object.assign(new ConfigMistake(''), answered.mistake) : answered.error;
 }

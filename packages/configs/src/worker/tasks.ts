@@ -2,7 +2,8 @@
  * All that a server does with the contents of configurations. A task is a pure function, whose arguments and result can be cloned.
  * The main thread pays for receiving the result, so that is a few strings or a bounded list.
  */
-import type { ConfigFormat } from '@muster/contract';
+import { orElse, runSteps } from '@muster/base';
+import { type ConfigFormat, parseJsonBody } from '@muster/contract';
 import { mergeLayers, parseConfig, writeAsSpelled } from '../values/index.ts';
 import { parseBinary } from './binary.ts';
 import { compare, findOrigins, sampleOverrides, summarize } from './comparisons.ts';
@@ -10,6 +11,8 @@ import { hashSource, hashValue } from './hashes.ts';
 import { readStoredValue } from './stored-value.ts';
 
 export const TASKS = {
+  parseBody: (bytes: Uint8Array) => runSteps(parseJsonBody(bytes)),
+  isJson: (text: string) => orElse(() => JSON.parse(text), undefined) !== undefined,
   parse,
   parseBinary,
   merge,

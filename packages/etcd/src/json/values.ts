@@ -1,5 +1,6 @@
 /** Builds JSON values in steps and with exact numbers, neither of which `JSON.parse` can do at a bearable cost. */
 import { type Steps, setMember } from '@muster/base';
+import { tokenEnd, tokenStart } from '@muster/contract';
 
 /** A number kept as it was written, where a double could not hold it or its spelling matters. */
 export class RawNumber {
@@ -23,11 +24,6 @@ type Parent = JsonValue[] | Record<string, JsonValue>;
 const STEP_TOKENS = 1024;
 /** Roughly the memory of one value. */
 const TOKEN_BYTES = 32;
-const BACKSLASH = 0x5c;
-const QUOTE = 0x22;
-/** In valid JSON, colons and commas say nothing that the brackets do not. */
-const BETWEEN = /[\s,:]*/y;
-const WORD = /[^\s,\]}]+/y;
 const LITERALS = new Map<string, JsonValue>([
   ['true', true],
   ['false', false],
@@ -64,33 +60,6 @@ export function* buildValue(text: string): Steps<JsonValue> {
     parent = opened;
   }
   return outermost[0] as JsonValue;
-}
-
-/** Returns the offset of the next bracket, string, number or literal in valid JSON. */
-export const tokenStart = (text: string, from: number): number => findEnd(BETWEEN, text, from);
-
-/** Returns the offset after the token that starts at `from`. */
-export function tokenEnd(text: string, from: number): number {
-  const first = text[from];
-  if (first === '"') return endOfString(text, from);
-  return first === '{' || first === '}' || first === '[' || first === ']'
-    ? from + 1
-    : findEnd(WORD, text, from);
-}
-
-function findEnd(pattern: RegExp, text: string, from: number): number {
-  pattern.lastIndex = from;
-  pattern.test(text);
-  return pattern.lastIndex;
-}
-
-/** Returns the offset after the closing quote. */
-function endOfString(text: string, from: number): number {
-  const quote = text.indexOf('"', from + 1);
-  if (text.charCodeAt(quote - 1) !== BACKSLASH) return quote + 1;
-  let at = from + 1;
-  while (text.charCodeAt(at) !== QUOTE) at += text.charCodeAt(at) === BACKSLASH ? 2 : 1;
-  return at + 1;
 }
 
 function parseScalar(token: string): JsonValue {

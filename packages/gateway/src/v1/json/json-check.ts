@@ -1,10 +1,8 @@
 /** Tells whether bytes are JSON without building the value, which cannot be paused and can take 200 ms. */
 import { isUtf8 } from 'node:buffer';
 import { runSteps, type Steps } from '@muster/base';
+import { JSON_DEPTH_MAX } from '@muster/contract';
 import { JsonScanner, TOO_DEEP } from '@muster/etcd';
-
-/** Validating or serializing more deeply nested JSON could overflow the stack. */
-export const JSON_DEPTH_MAX = 256;
 
 /** Returns what is wrong with the bytes, such as `is not valid UTF-8`, or `undefined` if they are one JSON value. */
 export const jsonError = (bytes: Uint8Array): string | undefined => runSteps(jsonErrorSteps(bytes));

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '@muster/base';
+import { repeatedName } from '@muster/contract';
 import { collectionWorkOf } from '../../../../../test/support/collection-work.ts';
-import { JsonMembers, repeatedName } from './json-text.ts';
+import { JsonMembers } from './json-text.ts';
 
 test('a long path is not paid for again by each json member below it', () => {
   const junk = `{"${'a'.repeat(20_000)}":[${Array(1000).fill('{"json":1}')}]}`;

@@ -1,10 +1,7 @@
-/**
- * Reads in a request's text what parsing it loses: the `json` members, which are stored as the client wrote them, and
- * repeated names.
- */
+/** Reads in a request's text what parsing it loses: the `json` members, which are stored as the client wrote them. */
 
-import { TextMap, utf8TextOrUndefined } from '@muster/base';
-import { tokenEnd, tokenStart } from '@muster/etcd';
+import { utf8TextOrUndefined } from '@muster/base';
+import { tokenEnd, tokenStart, valueEnd } from '@muster/contract';
 
 /** Finds the source text of the members named `json` in a request body. */
 export class JsonMembers {
@@ -53,48 +50,4 @@ function findMembers(text: string, from: number, name: string, parent: MemberTex
     at = tokenStart(text, findMembers(text, valueFrom, inner, found));
   }
   return at + 1;
-}
-
-/** Counts the members of all objects in a parsed value, whose depth must be bounded. */
-export function countMembers(value: unknown): number {
-  if (typeof value !== 'object' || value === null) return 0;
-  const items = Array.isArray(value) ? value : Object.values(value);
-  let count = Array.isArray(value) ? 0 : items.length;
-  for (const item of items) count += countMembers(item);
-  return count;
-}
-
-const COLON = /\s*:/y;
-
-/** Returns, in quotes, a name that an object of valid JSON has twice. It skips `json` members, which are stored as they are. */
-export function repeatedName(text: string): string | undefined {
-  const open: TextMap<true>[] = [];
-  for (let start = tokenStart(text, 0), end = 0; start < text.length; start = tokenStart(text, end)) {
-    end = tokenEnd(text, start);
-    if (text[start] === '{') open.push(new TextMap());
-    else if (text[start] === '}') open.pop();
-    COLON.lastIndex = end;
-    if (text[start] !== '"' || !COLON.test(text)) continue;
-    const quoted = text.slice(start, end);
-    // Names are kept in quotes, because V8 hashes a string of few digits without its seed.
-    const name = quoted.includes('\\') ? JSON.stringify(JSON.parse(quoted)) : quoted;
-    const names = open.at(-1) as TextMap<true>;
-    if (names.has(name)) return name;
-    names.set(name, true);
-    if (name === '"json"') end = valueEnd(text, end);
-  }
-  return undefined;
-}
-
-/** Returns the offset after the next value. */
-function valueEnd(text: string, from: number): number {
-  let at = from;
-  let depth = 0;
-  do {
-    at = tokenStart(text, at);
-    if (text[at] === '{' || text[at] === '[') depth++;
-    else if (text[at] === '}' || text[at] === ']') depth--;
-    at = tokenEnd(text, at);
-  } while (depth > 0);
-  return at;
 }

@@ -1,19 +1,10 @@
 /** Validates requests against the OpenAPI document. */
-import { assert, isObject, type Steps, utf8TextOrUndefined } from '@muster/base';
-import {
-  JSON_PARTS_MAX,
-  KvError,
-  LONG_JSON_NAME,
-  measureJson,
-  parseAnyNames,
-  passedBound,
-} from '@muster/contract';
+import { assert, isObject, type Steps } from '@muster/base';
+import { type JsonBody, KvError, parseAnyNames, parseJsonBody, passedBound } from '@muster/contract';
 import { checkValue, DOCUMENT_BOUNDS, INSTANCE_FILTERS, NAME_FIELDS } from '@muster/services';
 import type { ErrorObject, ValidateFunction } from 'ajv/dist/2020.js';
 import { badRequest, type Violation } from '../../http/problem-details.ts';
 import { VALIDATORS } from '../gen/validators.ts';
-import { JSON_DEPTH_MAX } from '../json/json-check.ts';
-import { countMembers, repeatedName } from '../json/json-text.ts';
 import { parseQuery } from '../params/query-string.ts';
 import type { JsonSchema, OpenApiDocument, Operation, Parameter } from './document.ts';
 
@@ -109,9 +100,18 @@ export class OperationValidator {
     refuse(wrong);
   }
 
-  /** Parses and validates a body, each in a step of its own. `value` is `undefined` if an optional body is absent. For `parts`, see `measureJson`. */
-  *jsonBody(bytes: Uint8Array, contentType: string | undefined): Steps<{ value: unknown; parts: number }> {
+  /** Parses and validates a body, each in a step of its own. `value` is `undefined` if an optional body is absent. */
+  *jsonBody(bytes: Uint8Array, contentType: string | undefined): Steps<JsonBody> {
     if (bytes.length === 0 && !this.operation.bodyRequired) return { value: undefined, parts: 0 };
+    const validate = this.findBodyValidator(contentType);
+    const body = yield* parseJsonBody(bytes, (text) => parseJson(text, bytes));
+    yield;
+    validate(body.value);
+    return body;
+  }
+
+  /** Returns a function that throws for an invalid body. Throws UNSUPPORTED_MEDIA_TYPE. */
+  findBodyValidator(contentType: string | undefined): (value: unknown) => void {
     const type = mediaType(contentType);
     const check = this.#body.get(type);
     if (!check) {
@@ -120,22 +120,11 @@ export class OperationValidator {
         detail: `the body is sent as ${type || 'nothing'}; content-type: ${known} expected`,
       });
     }
-    const { passed, parts, members } = measureJson(bytes, { depth: JSON_DEPTH_MAX, parts: JSON_PARTS_MAX });
-    if (passed !== undefined) throw badRequest(PAST_BOUND[passed]);
-    yield;
-    const text = utf8TextOrUndefined(bytes);
-    if (text === undefined) throw badRequest('the body is not valid UTF-8');
-    const value = parseJson(text, bytes);
-    yield;
-    // Parsing keeps one of two members with the same name. It can confuse names with escapes, so those are always compared.
-    const hasAll = !text.includes('\\') && countMembers(value) === members;
-    const repeated = hasAll ? undefined : repeatedName(text);
-    if (repeated !== undefined) throw badRequest(`an object of the body has the member ${repeated} twice`);
-    yield;
-    const wrong: Violation[] = [];
-    collect(wrong, 'body', '', check, value);
-    refuse(wrong);
-    return { value, parts };
+    return (value) => {
+      const wrong: Violation[] = [];
+      collect(wrong, 'body', '', check, value);
+      refuse(wrong);
+    };
   }
 
   #patternFor(name: string): CheckedParameter | undefined {
@@ -148,12 +137,6 @@ export class OperationValidator {
     return [...this.#query.keys(), ...this.#queryPatterns.map((p) => p.name)].join(', ') || 'none';
   }
 }
-
-const PAST_BOUND = {
-  depth: `the body nests deeper than ${JSON_DEPTH_MAX} levels`,
-  parts: `the body has more than ${JSON_PARTS_MAX} values and member names`,
-  name: `the body has ${LONG_JSON_NAME}`,
-};
 
 const NO_ERRORS: readonly ErrorObject[] = [];
 /** `parseFilter` and `parseRegistration` check these values. */
@@ -195,14 +178,9 @@ function getParameterCheck(parameter: Parameter): Check {
 }
 
 function parseJson(text: string, bytes: Uint8Array): unknown {
-  try {
-    // Only instances have names that the client chooses and that are not kept as text.
-    const isCareful = text.includes('\\') && !passedBound(bytes, DOCUMENT_BOUNDS);
-    return isCareful ? parseAnyNames(text) : JSON.parse(text);
-  } catch (error) {
-    const detail = `the body is not JSON: ${error instanceof Error ? error.message : String(error)}`;
-    throw badRequest(detail);
-  }
+  // Only instances have names that the client chooses and that are not kept as text.
+  const isCareful = text.includes('\\') && !passedBound(bytes, DOCUMENT_BOUNDS);
+  return isCareful ? parseAnyNames(text) : JSON.parse(text);
 }
 
 export function mediaType(contentType = ''): string {

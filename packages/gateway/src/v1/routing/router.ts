@@ -1,5 +1,11 @@
 import { runSteps, type Steps, utf8 } from '@muster/base';
-import { DEFAULT_NAMESPACE, KvError, type OpenApiOperations, parseDurationMs } from '@muster/contract';
+import {
+  DEFAULT_NAMESPACE,
+  type JsonBody,
+  KvError,
+  type OpenApiOperations,
+  parseDurationMs,
+} from '@muster/contract';
 import { callWhenDecoded, FREE_BYTES, LONG_REQUEST_BYTES } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import { withAdvice } from '@muster/store-access';
@@ -152,6 +158,16 @@ export class V1Request<Op extends OperationId> {
   /** Gives `undefined` if an optional body is absent. It returns a promise only if it has to wait. */
   json(limit?: number): OperationBody<Op> | Promise<OperationBody<Op>> {
     return whenReady(this.bytes(limit), (bytes) => this.decode(this.#parsed(bytes), bytes.length));
+  }
+
+  /** Works like `json`, for a body that may be too long to `parse` on this thread. */
+  async longJson(limit: number, parse: (bytes: Uint8Array) => Promise<JsonBody>): Promise<OperationBody<Op>> {
+    const bytes = await this.bytes(limit);
+    const validate = this.#validator.findBodyValidator(this.header('content-type'));
+    const { value, parts } = await parse(bytes);
+    validate(value);
+    this.#keep(parts * PART_BYTES);
+    return value as OperationBody<Op>;
   }
 
   /** Returns what `convert` makes of the parsed body and the source text of its `json` members. */
