@@ -2041,8 +2041,13 @@ paths:
       tags: [configs]
       summary: Delete a layer of a configuration
       description: |
-        The deletion is offered to the readers like any other change.
+        The deletion is offered to the readers like any other change. During the alarm NOSPACE it cannot be recorded,
+        so a layer that nobody reads goes at once, with its history.
       parameters:
+        - name: purge
+          in: query
+          description: The layer's history goes too, so that its room is free. This also works for a layer that is deleted already.
+          schema: { type: boolean }
         - $ref: "#/components/parameters/configNs"
         - $ref: "#/components/parameters/configLane"
         - $ref: "#/components/parameters/namespace"
@@ -4602,6 +4607,9 @@ components:
         deleted:
           type: boolean
           description: The change deletes the layer.
+        purged:
+          type: boolean
+          description: The deletion also drops the layer's history.
         secret:
           type: boolean
           description: The configuration is a secret.

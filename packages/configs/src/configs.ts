@@ -1,5 +1,6 @@
 import { onAbort } from '@muster/base';
 import type { ConfigLayer, ConfigRollout, ConfigRolloutPatch } from '@muster/contract';
+import { unless } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { type Registry, Session } from '@muster/registry';
 import { Harm } from './harm/harm.ts';
@@ -10,12 +11,19 @@ import { Readers } from './readers/readers.ts';
 import { RegisteredInstances } from './readers/registered.ts';
 import { TableSource } from './readers/table-source.ts';
 import { DryRuns } from './rollouts/dry-runs.ts';
+import { Erasure } from './rollouts/erasure.ts';
 import { type RolloutQuery, RolloutRequests, type WaitOptions } from './rollouts/requests.ts';
 import { ReturningReaders } from './rollouts/returning.ts';
 import { Rollouts } from './rollouts/rollouts.ts';
 import { ConfigAccess } from './store/access.ts';
 import type { ApplyRequest } from './store/apply.ts';
-import { type CommandHost, ConfigCommands, type LayerText, type WriteOptions } from './store/commands.ts';
+import {
+  type CommandHost,
+  ConfigCommands,
+  type DeleteOptions,
+  type LayerText,
+  type WriteOptions,
+} from './store/commands.ts';
 import { findHiding } from './store/hiding.ts';
 import { requireValid } from './store/history.ts';
 import type { LayerId, Selection } from './store/layer-id.ts';
@@ -64,6 +72,8 @@ export class Configs {
   readonly following: Following;
   /** The number of changes that this server has finished, by their last state. */
   readonly outcomes = new Map(['promoted', 'refused', 'rolled-back', 'replaced'].map((state) => [state, 0]));
+  /** Parses, merges and compares, on other threads. */
+  readonly worker: ConfigWorker;
   readonly #parts: StoreParts;
   readonly #plainKeys: PlainKeyKeeper;
   readonly #queries: ConfigQueries;
@@ -71,10 +81,12 @@ export class Configs {
   readonly #returning: ReturningReaders;
   readonly #rollouts: Rollouts;
   readonly #requests: RolloutRequests;
+  readonly #erasure: Erasure;
 
   constructor({ registry, worker, identify, announce, evaluator }: ConfigsOptions) {
     const store = new OwnStore(new Session(registry.session.context, undefined, REMEDY));
     const texts = new Texts(store);
+    this.worker = worker;
     this.table = new ConfigTable(store);
     this.values = new MergedValues(this.table, texts, worker);
     this.writer = new ConfigWriter(store, this.table, texts);
@@ -119,6 +131,7 @@ export class Configs {
     });
     const dryRuns = new DryRuns(this.#parts, this.readers);
     this.#requests = new RolloutRequests(this.#parts, this.#rollouts, dryRuns, identify);
+    this.#erasure = new Erasure(this.#parts, this.readers, identify);
   }
 
   /** Follows the store until the signal fires, and advances the changes while this server `isElected`. */
@@ -205,9 +218,12 @@ export class Configs {
     return drift.length > 0 ? { ...rollout, drift: [...drift] } : rollout;
   }
 
-  /** Deletes a layer, and keeps its history. */
-  async delete(id: LayerId, options: ChangeOptions, call: CallOptions) {
-    return this.#requests.conclude(await this.#commands.delete(id, options, call), options, call);
+  /** Deletes a layer, and keeps its history unless it is to `purge` that. In a full store, the history goes in any case. */
+  async delete(id: LayerId, options: DeleteOptions & WaitOptions, call: CallOptions) {
+    const written = await unless('NO_SPACE', this.#commands.delete(id, options, call));
+    if (written) return this.#requests.conclude(written, options, call);
+
+    return this.#erasure.erase(id, options, call);
   }
 
   /** Writes an earlier version again. Without a number, it ends the layer's open change, or else writes the promoted version before the current one. */

@@ -5,7 +5,7 @@ import type { Census } from '../readers/facts.ts';
 import { countReaders, summarize, summarizeFinally } from '../readers/standing.ts';
 import type { Effects } from '../store/effects.ts';
 import { omitUndefined } from '../store/history.ts';
-import { toConfigLayer } from '../store/layer-id.ts';
+import { type LayerId, toConfigLayer } from '../store/layer-id.ts';
 import type { Change, Proposal, Version } from '../store/records.ts';
 import { omitUnaltered } from './affected.ts';
 import { describeWaits, UNWATCHED } from './reasons.ts';
@@ -35,7 +35,21 @@ export function describeChange(change: Change, summary: Summary): ConfigRollout 
 
 /** Describes a dry run, without the readers' answers. */
 export function describePlan(proposal: Proposal, effects: Effects): ConfigRollout {
-  return { ...describeProposal(proposal), state: 'planned', dryRun: true, done: true, ...NO_READERS, ...effects };
+  return {
+    ...describeProposal(proposal),
+    state: 'planned',
+    dryRun: true,
+    done: true,
+    ...NO_READERS,
+    ...effects,
+  };
+}
+
+/** Describes a deletion that a full store could not record. */
+export function describeErasure(layer: LayerId & Pick<Version, 'version'>, wallMs: number): ConfigRollout {
+  const startedAt = new Date(wallMs).toISOString();
+  const layers = [{ ...layer, deleted: true, purges: true } as const];
+  return { ...describeProposal({ id: '', startedAt, layers }), state: 'promoted', done: true, ...NO_READERS };
 }
 
 /** Describes a write that has left the layers as they were. */
@@ -80,10 +94,18 @@ function describeProposal({ id, startedAt, by, for: actsFor, note, replaces, lay
   };
 }
 
-function describeLayer({ before, restores, deleted, secret, fields, ...layer }: Version): ConfigChangedLayer {
+function describeLayer({
+  before,
+  restores,
+  deleted,
+  purges,
+  secret,
+  fields,
+  ...layer
+}: Version): ConfigChangedLayer {
   return {
     ...toConfigLayer(layer),
-    ...omitUndefined({ before, restores, deleted, secret }),
+    ...omitUndefined({ before, restores, deleted, purged: purges, secret }),
     fields: fields ?? { added: [], removed: [], changed: [] },
   };
 }

@@ -4,13 +4,7 @@ import type { CallOptions } from '@muster/kv';
 import { type PlanOptions, startProgress } from '../progress/plan.ts';
 import { type ApplyPlan, ApplyPlanner, type ApplyRequest, planClaims } from './apply.ts';
 import { Drafter, type Intent } from './drafts.ts';
-import {
-  type Edit,
-  findRollbackTarget,
-  getLayerOfFile,
-  loadContent,
-  parseFiles,
-} from './edits.ts';
+import { type Edit, findRollbackTarget, getLayerOfFile, loadContent, parseFiles } from './edits.ts';
 import { type Effects, listEffects } from './effects.ts';
 import { noSuchLayer, readHistory } from './history.ts';
 import { describeLayer, type LayerId, toLayerId, toLayerKey } from './layer-id.ts';
@@ -28,6 +22,11 @@ export type WriteOptions = PlanOptions & {
   readonly dryRun?: boolean | undefined;
   /** The write of one layer fails unless this accepts its current version. That has no hashes if the client may not read its value. */
   readonly precondition?: ((current: Version | undefined) => boolean) | undefined;
+};
+
+export type DeleteOptions = WriteOptions & {
+  /** The layer's history goes too, also if the layer is deleted already. */
+  readonly purge?: boolean | undefined;
 };
 
 export type LayerText = LayerId & {
@@ -84,7 +83,11 @@ export class ConfigCommands {
   }
 
   /** Leaves the layers alone that somebody else has written, and lists them as `drift`. */
-  async apply(request: ApplyRequest, options: WriteOptions, call: CallOptions): Promise<Written & Pick<ApplyPlan, 'drift'>> {
+  async apply(
+    request: ApplyRequest,
+    options: WriteOptions,
+    call: CallOptions,
+  ): Promise<Written & Pick<ApplyPlan, 'drift'>> {
     const { table, access, worker } = this.#parts;
     const { owner } = request;
     const ids = request.files.map(getLayerOfFile);
@@ -109,11 +112,16 @@ export class ConfigCommands {
     if (drift.some(({ cause }) => cause === 'unclaimed')) return;
 
     const unclaimed = edits.filter((edit) => planClaims(table, [edit], owner).length > 0);
-    for (const some of cut(unclaimed, CLAIMED_AT_ONCE)) await writer.amend(async () => planClaims(table, some, owner));
+    for (const some of cut(unclaimed, CLAIMED_AT_ONCE))
+      await writer.amend(async () => planClaims(table, some, owner));
   }
 
   /** A client learns of the layers that it has named itself, and of those that it may read. */
-  async #filterVisible(drift: readonly ConfigDrift[], named: readonly LayerId[], call: CallOptions): Promise<ConfigDrift[]> {
+  async #filterVisible(
+    drift: readonly ConfigDrift[],
+    named: readonly LayerId[],
+    call: CallOptions,
+  ): Promise<ConfigDrift[]> {
     if (drift.length === 0) return [];
 
     const readable = await this.#parts.access.filterReadable(drift, call);
@@ -121,13 +129,14 @@ export class ConfigCommands {
     return drift.filter((layer) => keys.has(toLayerKey(layer)));
   }
 
-  async delete(id: LayerId, options: WriteOptions, call: CallOptions): Promise<Written> {
+  async delete(id: LayerId, options: DeleteOptions, call: CallOptions): Promise<Written> {
     const { table, access } = this.#parts;
     await access.checkPublish([id], call);
 
-    const listEdits = () => {
-      if (!table.getCurrent(id) && !table.findOpen(id)) throw noSuchLayer(id);
-      return [toLayerId(id)];
+    const listEdits = (): Edit[] => {
+      const found = options.purge ? table.getHead(id) : undefined;
+      if (!found && !table.getCurrent(id) && !table.findOpen(id)) throw noSuchLayer(id);
+      return [{ ...toLayerId(id), purges: options.purge || undefined }];
     };
     return this.#write({ action: 'delete', ids: [id], listEdits }, options, call);
   }
@@ -184,9 +193,10 @@ export class ConfigCommands {
     };
     const drafter = new Drafter(this.#parts, intent, request.ids);
 
-    let draft = options.dryRun ? await drafter.draft() : undefined;
-    if (draft) await this.#plainKeys.check(draft);
-    if (draft)
+    // A write drafts here too, so that the server's other writes do not wait while it waits for the worker.
+    let draft = await drafter.draft();
+    if (draft && options.dryRun) await this.#plainKeys.check(draft);
+    if (draft && options.dryRun)
       return {
         kind: 'planned',
         draft: { ...draft, proposal: signVersions(draft.proposal) },

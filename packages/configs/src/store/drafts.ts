@@ -115,7 +115,7 @@ export class Drafter {
     const { table } = this.#parts;
     const current = table.getCurrent(edit);
     const head = table.getHead(edit);
-    if (table.findOpen(edit) || this.#isHidden(edit)) return false;
+    if (edit.purges || table.findOpen(edit) || this.#isHidden(edit)) return false;
 
     const isOwned = !edit.applied || head?.applied === current?.sourceHash;
     const isAsSecret = !current || Boolean(current.secret) === edit.secret;
@@ -165,13 +165,14 @@ export class Drafter {
 
   #toVersion(edit: Edit, textId: string): Version {
     const { table, writer } = this.#parts;
-    const { content, restores, applied } = edit;
+    const { content, restores, applied, purges } = edit;
     const previous = table.getPromoted(edit);
     const { format, hash, sourceHash } = content ?? {};
     return {
       ...toLayerId(edit),
       version: writer.findNextNumber(edit),
       ...(content ? { format, hash, sourceHash, textId, bytes: measureText(content) } : { deleted: true }),
+      purges,
       secret: edit.secret || undefined,
       before: previous?.version,
       restores: restores?.version,

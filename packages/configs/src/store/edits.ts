@@ -13,6 +13,7 @@ import { ConfigMistake } from '../values/mistake.ts';
 import type { ConfigWorker } from '../worker/config-worker.ts';
 import { getVersion, noSuchLayer, omitUndefined, requireValid } from './history.ts';
 import { describeLayer, type LayerId, toLayerId, toLayerKey } from './layer-id.ts';
+import { cut } from './own-store.ts';
 import type { Version } from './records.ts';
 import type { Text, Texts } from './texts.ts';
 
@@ -31,12 +32,16 @@ export type Edit = LayerId & {
   readonly secret?: boolean | undefined;
   /** The version that a rollback writes again. */
   readonly restores?: Version | undefined;
+  /** The deletion also drops the layer's history. */
+  readonly purges?: true | undefined;
   /** The edit comes from `apply`. */
   readonly applied?: true | undefined;
 };
 
 /** A message names this many mistakes, and counts the rest. */
 const NAMED_MAX = 10;
+/** This many files go to the worker together, so that it need not wait for each. */
+const PARSED_AT_ONCE = 8;
 
 export const getLayerOfFile = ({ name, ns = DEFAULT_NAMESPACE, lane }: ConfigFile): LayerId =>
   toLayerId({ name, ns, lane });
@@ -47,30 +52,25 @@ export async function parseFiles(
   worker: ConfigWorker,
   call: CallOptions,
 ): Promise<Edit[]> {
-  const edits = new Map<string, Edit>();
-  const origins = new Map<string, ConfigFile>();
+  const edits: Edit[] = [];
   const mistakes: Mistake[] = [];
-  for (const file of files) {
+  const origins = new Map<string, ConfigFile>();
+  const read = async (file: ConfigFile): Promise<Edit> => {
     const id = getLayerOfFile(file);
-    const place = { ...toLayerId(id), ...omitUndefined({ file: file.file }) };
     const first = origins.get(toLayerKey(id));
-    origins.set(toLayerKey(id), first ?? file);
-    try {
-      if (first)
-        throw new ConfigMistake(`${first.file ?? 'another file'} is the same layer: keep one of them`);
-      edits.set(toLayerKey(id), { ...id, content: await parseFile(file, worker, call), secret: file.secret });
-    } catch (error) {
-      if (!(error instanceof ConfigMistake || error instanceof EncodingError)) throw error;
-      const line = error instanceof ConfigMistake ? error.line : undefined;
-      mistakes.push({
-        ...place,
-        ...omitUndefined({ line }),
-        cause: error.message.replace(/^line \d+: /, ''),
-      });
-    }
-  }
+    if (first) throw new ConfigMistake(`${first.file ?? 'another file'} is the same layer: keep one of them`);
 
-  if (mistakes.length === 0) return [...edits.values()];
+    origins.set(toLayerKey(id), file);
+    return { ...id, content: await parseFile(file, worker, call), secret: file.secret };
+  };
+
+  for (const some of cut(files, PARSED_AT_ONCE))
+    for (const [at, result] of (await Promise.allSettled(some.map(read))).entries()) {
+      if (result.status === 'fulfilled') edits.push(result.value);
+      else mistakes.push(toMistake(some[at] as ConfigFile, result.reason));
+    }
+
+  if (mistakes.length === 0) return edits;
   throw new KvError('BAD_REQUEST', {
     detail: listSome(mistakes.map(describeMistake), '; '),
     extra: { mistakes },
@@ -92,6 +92,17 @@ async function parseFile(
   const { json, ...hashes } = await worker.run(call, 'parse', format, source);
   // A text that is its own value is kept in memory once.
   return { format, source, json: json === source ? source : json, ...hashes };
+}
+
+/** Throws any error that is no mistake. A text that exceeds the worker's limits thus ends the request, which may have more of them. */
+function toMistake(file: ConfigFile, error: unknown): Mistake {
+  const place = { ...toLayerId(getLayerOfFile(file)), ...omitUndefined({ file: file.file }) };
+  if (error instanceof KvError && error.code === 'UNPROCESSABLE')
+    throw new KvError(error.code, { detail: describeMistake({ ...place, cause: `${error.detail}` }) });
+  if (!(error instanceof ConfigMistake || error instanceof EncodingError)) throw error;
+
+  const line = error instanceof ConfigMistake ? error.line : undefined;
+  return { ...place, ...omitUndefined({ line }), cause: error.message.replace(/^line \d+: /, '') };
 }
 
 function describeMistake({ name = '', ns = DEFAULT_NAMESPACE, lane, file, line, cause }: Mistake): string {

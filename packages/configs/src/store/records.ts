@@ -34,6 +34,8 @@ export type Version = LayerId &
     readonly at?: string | undefined;
     /** The version deletes its layer, so it has no format, hashes or text. */
     readonly deleted?: true | undefined;
+    /** The deletion drops all earlier versions from the history. */
+    readonly purges?: true | undefined;
     readonly secret?: true | undefined;
     readonly format?: ConfigFormat | undefined;
     /** Equal values have equal hashes, however they are written. A broken text that 1.0.0-rc.3 has kept has none. */

@@ -106,7 +106,9 @@ const findCurrent = (head: Head, ended: readonly Version[]) => ended.findLast(is
 function writesKey(head: Head, ended: readonly Version[]): boolean {
   const hasCopy = ifExists(findCurrent(head, ended)) !== undefined;
   const isDue = (version: Version) =>
-    version.revision === undefined ? isPromoted(version) : version.secret || (hasCopy && version.state === 'refused');
+    version.revision === undefined
+      ? isPromoted(version)
+      : version.secret || (hasCopy && version.state === 'refused');
   return isDefaultLayer(head) && ended.some(isDue);
 }
 
@@ -122,7 +124,7 @@ const sumBytes = (versions: readonly Version[]) => versions.reduce((sum, { bytes
 function mayOutgrow({ kept, current }: Head, ended: readonly Version[]): boolean {
   const isLarge =
     kept.count + ended.length > HISTORY.versions || kept.bytes + sumBytes(ended) > HISTORY.bytes;
-  return isLarge || [current, ...ended].some((version) => version?.secret);
+  return isLarge || [current, ...ended].some((version) => version?.secret ?? version?.purges);
 }
 
 function settleLayer(facts: Facts): Unit[] {
@@ -164,6 +166,7 @@ function advanceHead(head: Head, ended: Version): Head {
 /** Chooses the versions that a history has no room for. `all` has the oldest first. */
 function findSurplus(all: readonly Version[], current: Version | undefined): Version[] {
   const isCurrent = ({ version }: Version) => version === current?.version;
+  if (current?.purges) return all.filter(({ version }) => version < current.version);
   if (current?.secret) {
     const isKept = (version: Version) =>
       version.secret && (version.version === current.before || version === all.at(-1));
@@ -184,7 +187,7 @@ function findSurplus(all: readonly Version[], current: Version | undefined): Ver
   return surplus;
 }
 
-function removeVersion(version: Version, head: Head): RequestOp[] {
+export function removeVersion(version: Version, head: Head): RequestOp[] {
   return [
     remove({ key: toVersionKey(version, version.version) }),
     ...(version.textId ? [remove(toSpan(toTextsPrefix(version.textId)))] : []),

@@ -89,7 +89,18 @@ function change(request: ApiRequest, options: ChangeOptions & Conditions): ApiRe
   const prefer = waitMs ? `wait=${Math.ceil(waitMs / 1000)}` : 'respond-async';
   return {
     ...(request as ApiRequest<ConfigRollout>),
-    query: { ...request.query, note, by, now, force, steps: steps?.map(String), every, minCalls, dryRun, ifVersion },
+    query: {
+      ...request.query,
+      note,
+      by,
+      now,
+      force,
+      steps: steps?.map(String),
+      every,
+      minCalls,
+      dryRun,
+      ifVersion,
+    },
     headers: { ...toConditions(ifMatch, ifNoneMatch), ...(wait !== 'offer' && { prefer }) },
     needs: { ifVersion: 'essential', ...request.needs },
     timeout: CONFIG_OFFER_TIMEOUT_MS + waitMs,
@@ -149,8 +160,16 @@ export const configs = {
   },
 
   /** Deletes one layer. Readers are asked first, as for any change. */
-  delete(layer: Layer, options: ChangeOptions & Conditions = {}): ApiRequest<ConfigRollout> {
-    return change({ method: 'DELETE', ...locate(layer) }, options);
+  delete(
+    layer: Layer,
+    options: ChangeOptions &
+      Conditions & {
+        /** Also drops the layer's history, which frees its room. Default: the history stays. */
+        readonly purge?: boolean | undefined;
+      } = {},
+  ): ApiRequest<ConfigRollout> {
+    const request = locate(layer, '', { purge: options.purge });
+    return change({ method: 'DELETE', ...request, needs: { purge: 'essential' } }, options);
   },
 
   /** Lists the versions of one layer, newest first. */

@@ -120,7 +120,10 @@ function listIgnored({ ignored = [] }: ConfigRollout): string[] {
 }
 
 function describeDryRun({ readers }: ConfigRollout): string {
-  const answers = readers.total > 0 ? `Accepted by ${readers.accepted} of ${count(readers.total, 'reader')}` : 'No reader was asked';
+  const answers =
+    readers.total > 0
+      ? `Accepted by ${readers.accepted} of ${count(readers.total, 'reader')}`
+      : 'No reader was asked';
   return `${answers}. This was a dry run, so nothing has changed.`;
 }
 
@@ -134,16 +137,24 @@ function describeSuccess({ state, readers, evidence, hidden }: ConfigRollout): s
   ];
 }
 
-async function printPlan({ printer }: Call, { effects = [], layers }: ConfigRollout, view: View): Promise<void> {
+async function printPlan(
+  { printer }: Call,
+  { effects = [], moreEffects, layers }: ConfigRollout,
+  view: View,
+): Promise<void> {
   if (printer.format !== 'simple') return printer.print(view);
 
   const { formatDifferences } = await import('./differences.ts');
   const format = (effect: ConfigEffect) => [
     `${printable(effect.name)} in ${describeScope(effect)}:\n`,
-    ...formatDifferences(effect.differences),
+    ...formatDifferences(effect),
   ];
-  const changing = effects.filter(({ differences }) => differences.length > 0).sort(compareLayers);
-  const values = changing.length > 0 ? changing.flatMap(format) : ['No reader would get another value\n'];
-  const deletions = layers.filter(({ deleted }) => deleted).map((layer) => `${printable(layer.name)} in ${describeScope(layer)} would be deleted\n`);
-  await printer.print({ simple: () => [...deletions, ...values] });
+  const changing = effects.toSorted(compareLayers);
+  const values =
+    changing.length > 0 || moreEffects ? changing.flatMap(format) : ['No reader would get another value\n'];
+  const deletions = layers
+    .filter(({ deleted }) => deleted)
+    .map((layer) => `${printable(layer.name)} in ${describeScope(layer)} would be deleted\n`);
+  const rest = moreEffects ? [`${count(moreEffects, 'further value')} may change too\n`] : [];
+  await printer.print({ simple: () => [...deletions, ...values, ...rest] });
 }

@@ -1,8 +1,8 @@
 import { type Group, verb } from '../../parser/command.ts';
 import {
   APPLY_FLAGS,
+  DELETE_FLAGS,
   DIFF_FLAGS,
-  EDIT_FLAGS,
   GET_FLAGS,
   LAYER_FLAGS,
   LIST_FLAGS,
@@ -36,8 +36,8 @@ export const CONFIG: Group = {
       name: 'delete',
       summary: "Deletes one namespace's layer of a configuration",
       usage: 'NAME',
-      description: `The readers check what is left, as for any change. ${EXIT_STATUS}`,
-      flags: EDIT_FLAGS,
+      description: `The readers check what is left, as for any change. During the alarm NOSPACE, the history goes too. ${EXIT_STATUS}`,
+      flags: DELETE_FLAGS,
       formats: FORMATS,
       run: async (call) => (await import('./write.ts')).deleteConfig(call),
     }),

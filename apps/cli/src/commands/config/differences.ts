@@ -1,16 +1,18 @@
 /** Prints differences between values, and between the lines of texts. */
 
 import { printable } from '@muster/base';
-import type { ConfigDifference } from '@muster/contract';
+import type { ConfigDiff, ConfigDifference } from '@muster/contract';
 import { structuredPatch } from 'diff';
+import { count } from '../../print/config-words.ts';
 
 const CONTEXT_LINES = 2;
 /** Finding the changed lines takes quadratic time in their number. Beyond this, all lines of both texts are shown. */
 const CHANGED_LINES_MAX = 2000;
 
 /** Returns printable lines, each with its line ending. */
-export function formatDifferences(differences: readonly ConfigDifference[]): string[] {
-  return differences.flatMap(formatDifference).map((line) => `${printable(line)}\n`);
+export function formatDifferences({ differences, more }: Pick<ConfigDiff, 'differences' | 'more'>): string[] {
+  const rest = more ? [`The list leaves out ${count(more, 'field')}`] : [];
+  return [...differences.flatMap(formatDifference), ...rest].map((line) => `${printable(line)}\n`);
 }
 
 function formatDifference({ path, change, before, after }: ConfigDifference): string[] {

@@ -45,7 +45,12 @@ const CONDITION_FLAGS = {
 
 export const ROLLBACK_FLAGS = { ...CHANGE_FLAGS, ...CONDITION_FLAGS };
 
-export const EDIT_FLAGS = { ...TRIAL_FLAGS, ...CONDITION_FLAGS };
+const EDIT_FLAGS = { ...TRIAL_FLAGS, ...CONDITION_FLAGS };
+
+export const DELETE_FLAGS = {
+  ...EDIT_FLAGS,
+  purge: bool("also drop the layer's history, which frees its room and cannot be rolled back"),
+};
 
 export const SET_FLAGS = {
   ...EDIT_FLAGS,
@@ -59,7 +64,11 @@ export const SET_FLAGS = {
 export const APPLY_FLAGS = {
   ...TRIAL_FLAGS,
   secret: secrecy('make all configurations of the folder secrets'),
-  owner: string("The name by which the registry knows this folder (default: git's origin and the path, or else the host and the path)", '', { placeholder: 'NAME' }),
+  owner: string(
+    "The name by which the registry knows this folder (default: git's origin and the path, or else the host and the path)",
+    '',
+    { placeholder: 'NAME' },
+  ),
   prune: bool('has no effect: a layer that this folder wrote is always deleted when its file has gone'),
   overwrite: bool('also replace layers that were edited by hand, or that another folder wrote'),
 };
@@ -71,8 +80,12 @@ export const GET_FLAGS = {
 
 export const DIFF_FLAGS = {
   ...LAYER_FLAGS,
-  from: string('Compare the merged value of this namespace, or of NAMESPACE/LANE', '', { placeholder: 'NAMESPACE' }),
-  to: string('Compare it with that of this one (default for either: --namespace)', '', { placeholder: 'NAMESPACE' }),
+  from: string('Compare the merged value of this namespace, or of NAMESPACE/LANE', '', {
+    placeholder: 'NAMESPACE',
+  }),
+  to: string('Compare it with that of this one (default for either: --namespace)', '', {
+    placeholder: 'NAMESPACE',
+  }),
 };
 
 export const LIST_FLAGS = { ...LAYER_FLAGS, all: bool('list the layers of all namespaces and lanes') };

@@ -33,7 +33,7 @@ function end(change: Partial<ConfigRollout>, goal?: 'rolled-back'): [status: num
 
 function compare(before: string, after: string): string {
   const values = { before: JSON.stringify(before), after: JSON.stringify(after) };
-  return formatDifferences([{ path: '', change: 'changed', ...values }]).join('');
+  return formatDifferences({ differences: [{ path: '', change: 'changed', ...values }] }).join('');
 }
 
 test('the status is 0 only if every reader is known to have the change', () => {
@@ -77,10 +77,10 @@ test("a program's own message keeps its lines, indented and without control char
 test('a text shows its changed lines, even if only their endings differ', () => {
   assert.equal(compare('a\nb\nc\nd\ne\n', 'a\nb\nc\nd\nE\n'), '@@ line 3\n  c\n  d\n- e\n+ E\n');
   assert.equal(compare('a\n', 'a\r\n'), '@@ line 1\n- a\n+ a\\u000d\n');
-  assert.deepEqual(formatDifferences([{ path: 'motd', change: 'added', after: '"a\\n"' }]), [
-    '@@ motd, line 1\n',
-    '+ a\n',
-  ]);
+  assert.deepEqual(
+    formatDifferences({ differences: [{ path: 'motd', change: 'added', after: '"a\\n"' }], more: 2 }),
+    ['@@ motd, line 1\n', '+ a\n', 'The list leaves out 2 fields\n'],
+  );
   assert.match(compare('a\n', 'a'), /No newline at end of file/);
 });
 

@@ -1,11 +1,18 @@
 /** `config get`, `history` and `diff`. */
 
 import { printable, printableLines } from '@muster/base';
-import { type ConfigOrigins, type ConfigVersion, decodeBinaryValue, decodeVerbatim, toBase64 } from '@muster/contract';
+import {
+  type ConfigOrigins,
+  type ConfigVersion,
+  decodeBinaryValue,
+  decodeVerbatim,
+  toBase64,
+} from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
 import { findProblem, type RegistryClient } from '../../client/registry.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import {
+  count,
   describeAuthor,
   describeOutcome,
   formatScope,
@@ -57,12 +64,13 @@ async function showSource(
   };
 }
 
-function formatOrigins({ layers, values }: ConfigOrigins): string {
+function formatOrigins({ layers, values, more }: ConfigOrigins): string {
   const rows = values.map(({ path, layer: index }) => {
     const layer = layers[index];
     return [path || 'all', layer ? formatScope(layer) : '', String(layer?.version)];
   });
-  return [['FIELD', 'NAMESPACE', 'VERSION'], ...rows].map(rowText).join('');
+  const rest = more ? `The list leaves out ${count(more, 'field')}\n` : '';
+  return [['FIELD', 'NAMESPACE', 'VERSION'], ...rows].map(rowText).join('') + rest;
 }
 
 /** A pipe or a file gets the text byte for byte. A terminal gets no control characters. */
@@ -122,8 +130,7 @@ async function readTexts(registry: RegistryClient, layer: Layer, versions: reado
     );
   const left = versions.filter(({ deleted }) => !deleted).values();
   await inParallel(CONCURRENCY, async () => {
-    for (const { version } of left)
-      texts.set(version, await readText(version));
+    for (const { version } of left) texts.set(version, await readText(version));
   });
   return texts;
 }
@@ -132,17 +139,23 @@ export const showDiff: Run<typeof DIFF_FLAGS> = async (call) => {
   const layer = readLayer(call, 'diff', 3);
   const versions = call.args.slice(1).map(parseVersion);
   const named = [call.flags.from || undefined, call.flags.to || undefined];
-  if (versions.length > 0 && named.some(Boolean)) throw badArgs('config diff takes versions, or --from and --to, not both');
+  if (versions.length > 0 && named.some(Boolean))
+    throw badArgs('config diff takes versions, or --from and --to, not both');
 
   const [from, to] = versions.length > 0 ? versions : named;
   const registry = await openRegistry(call);
   const { body } = await sendAbout(registry, layer, configs.diff(layer, { from, to }));
-  const { differences } = body;
+  const { differences, more } = body;
+  // The JSON is a bare list, which has no place for this number.
+  if (more && call.printer.format === 'json')
+    call.io.err(`Warning: the list leaves out ${count(more, 'field')}\n`);
 
   // A misspelt namespace has the default value, like any that has no layer.
-  const bare = [body.from === 0 && named[0], body.to === 0 && named[1]].filter((side) => typeof side === 'string');
+  const bare = [body.from === 0 && named[0], body.to === 0 && named[1]].filter(
+    (side) => typeof side === 'string',
+  );
   for (const side of bare) call.io.err(`Note: ${layer.name} has no layer in ${printable(side)}\n`);
 
   const { formatDifferences } = await import('./differences.ts');
-  return { simple: () => formatDifferences(differences), json: () => differences };
+  return { simple: () => formatDifferences(body), json: () => differences };
 };

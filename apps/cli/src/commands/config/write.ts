@@ -9,7 +9,7 @@ import type { View } from '../../print/printer.ts';
 import { badArgs } from '../../process/failure.ts';
 import { openRegistry } from '../service/service.ts';
 import { finishChange, readChangeOptions, readTrialOptions, startChange } from './change.ts';
-import type { EDIT_FLAGS, ROLLBACK_FLAGS, SET_FLAGS } from './flags.ts';
+import type { DELETE_FLAGS, ROLLBACK_FLAGS, SET_FLAGS } from './flags.ts';
 import { readConfigInput } from './input.ts';
 import { parseVersion, readLayer, sendAbout } from './layer.ts';
 
@@ -26,9 +26,10 @@ export const setConfig: Run<typeof SET_FLAGS> = async (call) => {
   await finishChange(call, registry, first, (rollout) => toLayerView(layer, rollout));
 };
 
-export const deleteConfig: Run<typeof EDIT_FLAGS> = async (call) => {
+export const deleteConfig: Run<typeof DELETE_FLAGS> = async (call) => {
   const layer = readLayer(call, 'delete');
-  const options = { ...(await readTrialOptions(call)), ...readCondition(call) };
+  const purge = call.flags.purge || undefined;
+  const options = { ...(await readTrialOptions(call)), ...readCondition(call), purge };
 
   const registry = await openRegistry(call);
   const first = await startChange(sendAbout(registry, layer, configs.delete(layer, options)), layer.name);
@@ -73,7 +74,7 @@ function toLayerView(layer: Layer, rollout: ConfigRollout): View {
 function describeResult({ state }: ConfigRollout, layer: ConfigChangedLayer | undefined): string {
   if (!layer || state === 'unchanged') return 'is unchanged';
   if (state === 'rolled-back') return `is as it was before version ${layer.version}, which was under way`;
-  if (layer.deleted) return 'is deleted';
+  if (layer.deleted) return layer.purged ? 'is deleted, with its history' : 'is deleted';
 
   const { version, restores } = layer;
   return `is at version ${version}${restores === undefined ? '' : `, which is version ${restores} again`}`;

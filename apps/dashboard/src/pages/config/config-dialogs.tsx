@@ -119,7 +119,11 @@ export function EditLayer(props: WriteProps & { readonly known: ConfigSummary | 
     if (text.trim() === '') return new Error('The text is empty.');
     if (trial instanceof Error) return trial;
     const options = { ...said, ...condition, ...trial, ifVersion };
-    return configs.set(layer, { text: format === 'binary' ? rawBytes(text) : text, format, secret: secret || undefined }, options);
+    return configs.set(
+      layer,
+      { text: format === 'binary' ? rawBytes(text) : text, format, secret: secret || undefined },
+      options,
+    );
   };
   return (
     <ActionDialog
@@ -154,17 +158,23 @@ export function DeleteLayer(props: WriteProps) {
   const [said, noteFields] = useNote();
   const [trial, trialFields] = useTrial();
   const [condition, conflict] = useCondition(props, 'Delete', now === 'missing');
+  const [purge, setPurge] = useState(false);
+  const options = { ...said, ...condition, purge: purge || undefined };
   return (
     <ActionDialog
       title={`Delete ${label(nameLayer(layer))}`}
       verb="Delete"
       isDangerous
-      request={trial instanceof Error ? trial : configs.delete(layer, { ...said, ...condition, ...trial })}
+      request={trial instanceof Error ? trial : configs.delete(layer, { ...options, ...trial })}
       onClose={onClose}
     >
-      <p>Readers check the value that is left without this layer, as for any change. Its versions stay.</p>
+      <p>
+        Readers check the value that is left without this layer, as for any change. Its versions stay, unless
+        you purge them or the store is full.
+      </p>
       {conflict}
       {noteFields}
+      <Checkbox text="Purge its history, which cannot be rolled back" isOn={purge} onChange={setPurge} />
       {trialFields}
     </ActionDialog>
   );
@@ -206,7 +216,9 @@ export function RollBack(props: WriteProps & { readonly version?: number }) {
     >
       {plan.error !== undefined && <Notice tone="bad">{getErrorMessage(plan.error)}</Notice>}
       <p>This makes a new version with these changes. Readers check it, and then all take it at once.</p>
-      {undoesCreation && <Notice tone="warn">The last change has created this layer, so this deletes it.</Notice>}
+      {undoesCreation && (
+        <Notice tone="warn">The last change has created this layer, so this deletes it.</Notice>
+      )}
       {planned && target !== undefined && <Comparison layer={layer} from={planned.before ?? 0} to={target} />}
       {endsChange && <Notice tone="warn">This also ends the change that is under way.</Notice>}
       {conflict}

@@ -124,7 +124,7 @@ function Text({ layer, source }: { readonly layer: Layer; readonly source: Sourc
 }
 
 /** The value of a configuration of plain text is the text of its topmost layer, which has no fields to list. */
-function MergedValue({ origins: { layers, values } }: { readonly origins: ConfigOrigins }) {
+function MergedValue({ origins: { layers, values, more } }: { readonly origins: ConfigOrigins }) {
   if (layers.length === 1 && ['text', 'binary'].includes(layers[0]?.format ?? '')) return null;
 
   const columns: readonly Column<ConfigOrigins['values'][number]>[] = [
@@ -141,6 +141,7 @@ function MergedValue({ origins: { layers, values } }: { readonly origins: Config
         getKey={({ path }) => path}
         empty="It has no fields"
       />
+      {more !== undefined && <p class="muted">The list leaves out {more} more.</p>}
     </Card>
   );
 }

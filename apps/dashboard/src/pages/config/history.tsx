@@ -100,8 +100,7 @@ function Opened(
       numbers.map((number) => (number === undefined ? undefined : loadSource(layer, signal, number))),
     );
 
-  const isRestorable =
-    !version.current && !version.deleted && !isOpen(version);
+  const isRestorable = !version.current && !version.deleted && !isOpen(version);
   const action = onRestore && isRestorable && (
     <button type="button" onClick={() => onRestore(version.version)}>
       Restore
@@ -143,20 +142,23 @@ export function Comparison({
     const read = (version: number) => (version === 0 ? undefined : loadSource(layer, signal, version));
     const [before, after] = await Promise.all([read(from), read(to)]);
     const isHidden = before === 'hidden' || after === 'hidden';
-    const fields = isHidden ? (await json(configs.diff(layer, { from, to }), signal)).differences : undefined;
+    const fields = isHidden ? await json(configs.diff(layer, { from, to }), signal) : undefined;
     return { before, after, fields };
   };
   return (
     <Loaded resource={useLoaded(load, [from, to])} what="the differences">
       {({ before, after, fields }) =>
         fields ? (
-          <Table
-            label="Changed fields"
-            columns={HIDDEN_COLUMNS}
-            rows={fields}
-            getKey={({ path }) => path}
-            empty="No field differs"
-          />
+          <>
+            <Table
+              label="Changed fields"
+              columns={HIDDEN_COLUMNS}
+              rows={fields.differences}
+              getKey={({ path }) => path}
+              empty="No field differs"
+            />
+            {fields.more !== undefined && <p class="muted">{fields.more} more fields differ.</p>}
+          </>
         ) : (
           <Differences before={getText(before) ?? ''} after={getText(after) ?? ''} />
         )

@@ -1,6 +1,5 @@
 /** Writes of configurations, and the rollouts that they begin. */
 import { createHash } from 'node:crypto';
-import { orElse } from '@muster/base';
 import { type LayerId, namesVersion, type WriteOptions } from '@muster/configs';
 import {
   type ConfigFormat,
@@ -26,7 +25,7 @@ import { parseWait } from './wait-params.ts';
 
 type WriteRequest = Pick<V1Request<'deleteConfig'>, 'query' | 'call' | 'header' | 'signal'>;
 
-type Options = Parameters<V1Context['configs']['delete']>[1];
+type Options = Parameters<V1Context['configs']['set']>[1];
 
 const APPLY_BYTES_MAX = 32 * 1024 * 1024;
 const PRIVATE = { 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' };
@@ -37,7 +36,7 @@ export const CONFIG_CHANGE_HANDLERS = {
     const id = parseLayer(request);
     const precondition = parsePrecondition(request, id);
     const bytes = await request.bytes();
-    const { secret, format = chooseFormat(request.header('content-type'), bytes) } = request.query;
+    const { secret, format = await chooseFormat(context, request, bytes) } = request.query;
     const text = format === 'binary' ? bytes : decodeBody(bytes);
 
     return write(context, request, (options) =>
@@ -49,7 +48,7 @@ export const CONFIG_CHANGE_HANDLERS = {
     const id = parseLayer(request);
     const precondition = parsePrecondition(request, id);
     return write(context, request, (options) =>
-      context.configs.delete(id, { ...options, precondition }, request.call),
+      context.configs.delete(id, { ...options, precondition, purge: request.query.purge }, request.call),
     );
   },
   rollBackConfig(context, request) {
@@ -77,7 +76,9 @@ export const CONFIG_CHANGE_HANDLERS = {
 } satisfies Partial<Handlers>;
 
 async function applyConfigs(context: V1Context, request: V1Request<'applyConfigs'>): Promise<Reply> {
-  const body = await request.json(APPLY_BYTES_MAX);
+  const body = await request.longJson(APPLY_BYTES_MAX, (bytes) =>
+    context.configs.worker.run(request.call, 'parseBody', bytes),
+  );
   const { ns, query, call } = request;
   const { lane } = query;
   const files = body.files.map((file) => (file.ns ? file : { ns, ...(lane && { lane }), ...file }));
@@ -151,7 +152,10 @@ async function getConfigRollout(context: V1Context, request: V1Request<'getConfi
 const toEtag = (rollout: ConfigRollout) =>
   `"${createHash('sha1').update(JSON.stringify(rollout)).digest('base64url').slice(0, 20)}"`;
 
-function parsePrecondition(request: Pick<V1Request<'deleteConfig'>, 'header' | 'query'>, id: LayerId): WriteOptions['precondition'] {
+function parsePrecondition(
+  request: Pick<V1Request<'deleteConfig'>, 'header' | 'query'>,
+  id: LayerId,
+): WriteOptions['precondition'] {
   const { ifVersion } = request.query;
   const ifMatch = parseEtags(request.header('if-match'), 'If-Match');
   const ifNoneMatch = parseEtags(request.header('if-none-match'), 'If-None-Match');
@@ -181,14 +185,18 @@ function decodeBody(bytes: Uint8Array): string {
 }
 
 /** `fetch` and other clients send any string as `text/plain`. JSON would then reach the readers as one string. */
-function chooseFormat(contentType: string | undefined, bytes: Uint8Array): ConfigFormat {
-  const format = findFormatOfMediaType(contentType ?? '') ?? 'json';
+async function chooseFormat(
+  { configs }: V1Context,
+  request: V1Request<'putConfig'>,
+  bytes: Uint8Array,
+): Promise<ConfigFormat> {
+  const format = findFormatOfMediaType(request.header('content-type') ?? '') ?? 'json';
   // Generated clients send every body as a stream of bytes.
   if (format === 'binary') return isBinary(bytes) ? format : 'json';
   if (format !== 'text') return format;
 
   const text = decodeBody(bytes);
-  const isMislabeled = /^\s*[[{]/.test(text) && orElse(() => JSON.parse(text), undefined);
+  const isMislabeled = /^\s*[[{]/.test(text) && (await configs.worker.run(request.call, 'isJson', text));
   if (!isMislabeled) return format;
 
   throw badRequest(
