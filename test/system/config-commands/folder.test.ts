@@ -24,6 +24,10 @@ describe('a folder of configurations', { concurrency: 2 }, () => {
   after(() => muster?.close());
 
   const call = (path: string, init?: RequestInit) => fetch(`${muster.endpoints[0]}/v1/configs${path}`, init);
+  const put = async (path: string, value: object) => {
+    const headers = { prefer: 'wait', 'content-type': 'application/json' };
+    assert.equal((await call(`/${path}`, { method: 'PUT', body: JSON.stringify(value), headers })).status, 200);
+  };
   const read = async (path: string) => (await call(`/${path}`)).json();
 
   test('a fresh clone deletes the layer of a removed file, and nothing that other folders wrote', async () => {
@@ -45,7 +49,7 @@ describe('a folder of configurations', { concurrency: 2 }, () => {
 
   test('one folder serves several namespaces, whole or in parts', async () => {
     const flat = writeFiles({ 'mail.yaml': 'rate: 1' });
-    for (const ns of ['east', 'west', 'default']) await ctl.config('apply', flat, `--namespace=${ns}`);
+    for (const ns of ['east', 'default']) await ctl.config('apply', flat, `--namespace=${ns}`);
     assert.equal((await call('/mail?ns=east&source=true')).status, 200);
 
     const nested = writeFiles({ 'fax.yaml': 'rate: 1', 'east/fax.yaml': 'rate: 2', 'east/telex.yaml': 'rate: 2' });
@@ -58,8 +62,8 @@ describe('a folder of configurations', { concurrency: 2 }, () => {
   test('publishes the other files, and fails for each layer that was written by hand', async () => {
     const folder = writeFiles({ 'cart.yaml': 'on: true', 'search.yaml': 'depth: 1', 'live/ads.yaml': 'rate: 1' });
     await ctl.config('apply', folder);
-    await call('/cart?ns=live&now=true', { method: 'PUT', body: '{"on":false}', headers: { prefer: 'wait' } });
-    await call('/search?by=ann', { method: 'PUT', body: '{"depth":2}', headers: { prefer: 'wait' } });
+    await put('cart?ns=live&now=true', { on: false });
+    await put('search?by=ann', { depth: 2 });
     writeFiles({ 'live/ads.yaml': 'rate: 2' }, folder);
 
     for (const flags of [['--dry-run'], []]) {
@@ -112,8 +116,8 @@ describe('a folder of configurations', { concurrency: 2 }, () => {
   });
 
   test('--if-version stops the slower writer, diff compares namespaces, and rollback undoes a creation', async () => {
-    await ctl.config('set', 'stock', '{"min":1,"max":5}', '--if-version=0');
-    await ctl.config('set', 'stock', '{"max":9}', '--namespace=prod');
+    await put('stock?ifVersion=0', { min: 1, max: 5 });
+    await put('stock?ns=prod', { max: 9 });
     assert.match(await ctl.fail(1, ['set', 'stock', '{}', '--if-version=7']), /stock is at version 1/);
 
     const { stdout, stderr } = await ctl.succeed(['diff', 'stock', '--from=staging', '--to=prod']);

@@ -4,7 +4,9 @@ import type { RequestOp } from '@muster/kv';
 import type { Edit } from './edits.ts';
 import { omitUndefined } from './history.ts';
 import { getScope, type LayerId, toConfigLayer, toLayerId, toLayerKey } from './layer-id.ts';
+import { cut, type OwnStore } from './own-store.ts';
 import { areOtherOwners, findProvenance, type Provenance } from './owners.ts';
+import type { StoreParts } from './parts.ts';
 import { putRecord, toLiveKey } from './records.ts';
 import type { ConfigTable } from './table.ts';
 
@@ -22,9 +24,13 @@ export type ApplyPlan = {
 /** What becomes of one layer. With `keep`, it is neither touched nor reported. */
 type Fate = 'write' | 'delete' | 'keep' | ConfigDrift['cause'];
 
+/** Other work runs after this many names of the store. */
+const NAMES_PER_SLICE = 1000;
+
 /** Compares the files of one request with the table, which must be current. */
 export class ApplyPlanner {
   readonly #table: ConfigTable;
+  readonly #store: OwnStore;
   readonly #request: ApplyRequest;
   /** The parsed files, in the order of the request's. */
   readonly #files: readonly Edit[];
@@ -33,8 +39,9 @@ export class ApplyPlanner {
   readonly #scopes: ReadonlySet<string>;
   readonly #namespaces: ReadonlySet<string>;
 
-  constructor(table: ConfigTable, request: ApplyRequest, files: readonly Edit[]) {
+  constructor({ table, store }: StoreParts, request: ApplyRequest, files: readonly Edit[]) {
     this.#table = table;
+    this.#store = store;
     this.#request = request;
     this.#files = files;
     this.#keys = new Set(files.map(toLayerKey));
@@ -57,7 +64,7 @@ export class ApplyPlanner {
     }
 
     const origins = this.#listOrigins();
-    for (const found of this.#listWithoutFile()) {
+    for (const found of await this.#listWithoutFile()) {
       const fate = this.#decideWithoutFile(found, origins);
       if (fate === 'delete') edits.push({ ...toLayerId(found.latest), applied: true });
       else if (fate !== 'keep') drift.push(toDrift(found, fate));
@@ -101,20 +108,31 @@ export class ApplyPlanner {
   }
 
   /** Lists the layers that exist or are offered, and for which the request speaks although it has no file for them. */
-  #listWithoutFile(): Provenance[] {
-    const table = this.#table;
+  async #listWithoutFile(): Promise<Provenance[]> {
     const { owner, prune } = this.#request;
     if (owner === undefined && !prune) return [];
 
-    const layers = table.listNames().flatMap((name) => [...table.listVersions(name), ...table.listCandidates(name)]);
+    const found: Provenance[] = [];
+    for (const names of cut(this.#table.listNames(), NAMES_PER_SLICE)) {
+      found.push(...names.flatMap((name) => this.#listOfName(name)));
+      if (names.length === NAMES_PER_SLICE) await this.#store.pause();
+    }
+    return found;
+  }
+
+  #listOfName(name: string): Provenance[] {
+    const table = this.#table;
+    const { names } = this.#request;
+    if (names && !names.some((pattern) => matches(pattern, name))) return [];
+
+    const layers = [...table.listVersions(name), ...table.listCandidates(name)];
     const lacking = layers.filter((id) => this.#isInScope(id) && !this.#keys.has(toLayerKey(id)));
-    const distinct = new Map(lacking.map((id) => [toLayerKey(id), id]));
+    const distinct = new Map(lacking.map((id) => [getScope(id), id]));
     return [...distinct.values()].flatMap((id) => findProvenance(table, id) ?? []);
   }
 
   #isInScope(id: LayerId): boolean {
-    const { owner, lane, names, namespaces } = this.#request;
-    if (names && !names.some((pattern) => matches(pattern, id.name))) return false;
+    const { owner, lane, namespaces } = this.#request;
     if (namespaces && !namespaces.includes(id.ns)) return false;
     if (this.#namespaces.has(id.ns)) return this.#scopes.has(getScope(id));
 

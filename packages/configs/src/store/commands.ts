@@ -88,13 +88,13 @@ export class ConfigCommands {
     options: WriteOptions,
     call: CallOptions,
   ): Promise<Written & Pick<ApplyPlan, 'drift'>> {
-    const { table, access, worker } = this.#parts;
+    const { access, worker } = this.#parts;
     const { owner } = request;
     const ids = request.files.map(getLayerOfFile);
     await (ids.length === 0 ? access.checkLogin(call) : access.checkPublish(ids, call));
     const files = await parseFiles(request.files, worker, call);
 
-    const planner = new ApplyPlanner(table, request, files);
+    const planner = new ApplyPlanner(this.#parts, request, files);
     let plan: ApplyPlan = { edits: [], drift: [] };
     const listEdits = async (): Promise<readonly Edit[]> => {
       plan = await planner.plan((id) => access.mayReadSecret(id, call));
