@@ -84,6 +84,7 @@ test('aliases that multiply are refused before anything is copied', () => {
     `a0: &a0 {}\n${repeat(50, (i) => `a${i + 1}: &a${i + 1} {<<: [*a${i}, *a${i}]}`)}`,
     `a: &a ${'x'.repeat(100_000)}\nb:\n${repeat(10_000, () => '- *a')}`,
     `a: &a\n${repeat(10_000, (i) => `  k${i}:`)}\nb:\n${repeat(10_000, () => '- <<: *a')}`,
+    `a: &a\n${repeat(5000, (i) => `  k${i}:`)}\nb:\n${repeat(4, () => `- ${'{<<: '.repeat(90)}*a${'}'.repeat(90)}`)}`,
   ])
     assert.throws(() => read(text), /line \d+: the aliases up to here repeat too much/);
 });
