@@ -19,8 +19,8 @@ const listNumbers = async (server: Server) => (await server.versions('orders')).
 
 async function startWithVersions({ secret = false } = {}): Promise<Server> {
   const server = await startAlone();
-  for (const text of ['1', '2', '3']) await server.set('orders', text, { secret, ...DONE });
-  await server.set('orders@prod', '"prod"', DONE);
+  for (const text of ['1', '2', '3']) await server.set('orders', text, { secret });
+  await server.set('orders@prod', '"prod"');
   return server;
 }
 
@@ -60,8 +60,8 @@ test('a purge deletes a layer with its history, and its numbers go on', async ()
 
   await remove(server, 'orders', { purge: true });
   assert.deepEqual(await listTexts(server), ['"prod"']);
-  await server.set('orders', '5', DONE);
-  await server.set('orders', '6', DONE);
+  await server.set('orders', '5');
+  await server.set('orders', '6');
   assert.deepEqual(await listNumbers(server), [6, 5, 4]);
   await assert.rejects(remove(server, 'other', { purge: true }), { code: 'NOT_FOUND' });
 });
@@ -80,7 +80,7 @@ describe('during the alarm NOSPACE', () => {
     assert.deepEqual([await listTexts(server), await server.keys('config/')], [['"prod"'], {}]);
 
     await setAlarm(server, 'deactivate');
-    await server.set('orders', '7', DONE);
+    await server.set('orders', '7');
     assert.deepEqual(await server.keys('config/'), { 'config/orders': '7' });
     assert.equal((await listNumbers(server)).length, 1);
   });
@@ -96,7 +96,7 @@ describe('during the alarm NOSPACE', () => {
   test('a change under way does not bring the layer back', async () => {
     const server = await startWithVersions();
     await addReader(server);
-    await server.set('new', '1', DONE);
+    await server.set('new', '1');
     const files = ['orders', 'new'].map((name) => ({ name, format: 'json', text: '9' }) as const);
     const offered = { wait: { until: 'offered', ms: 0 } } as const;
     await server.wait(server.configs.apply({ files, overwrite: true }, offered, OWN));

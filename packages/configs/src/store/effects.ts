@@ -28,7 +28,7 @@ export async function listEffects(parts: StoreParts, draft: Draft, call: CallOpt
     const after = await Promise.all(shift.after.map(loadJson));
     const shows = await chooseDisclosure(parts, shift, call);
     const found = await worker.run(call, 'compare', before, after, { shows, room });
-    if (found.differences.length > 0 || found.more) effects.push({ ...shift.place, ...found });
+    if (found.differences.length > 0 || found.more) effects.push({ ...toLayerId(shift.place), ...found });
   }
 
   const moreEffects = shifts.length - compared.length;

@@ -732,8 +732,11 @@ export interface paths {
         /**
          * Write many layers as one change
          * @description Readers get all of the change or nothing. The body may have 32 MiB. A 400 lists the mistakes of all files in
-         *     `mistakes`. A 409 lists in `layers` those that were edited by hand since the last apply. `ns` and `lane` apply to
-         *     the files that name no namespace.
+         *     `mistakes`. `ns` and `lane` apply to the files that name no namespace.
+         *
+         *     Layers that differ from the files and that somebody else has written are left alone, and the others are written.
+         *     The response is then a 409 that lists them in `layers`, and has the change in `rollout`. With an `owner` and
+         *     `Prefer: respond-async` it is the change itself, with `drift`.
          */
         post: operations["applyConfigs"];
         delete?: never;
@@ -774,7 +777,8 @@ export interface paths {
         post?: never;
         /**
          * Delete a layer of a configuration
-         * @description The deletion is offered to the readers like any other change.
+         * @description The deletion is offered to the readers like any other change. During the alarm NOSPACE it cannot be recorded,
+         *     so a layer that nobody reads goes at once, with its history.
          */
         delete: operations["deleteConfig"];
         options?: never;
@@ -812,7 +816,7 @@ export interface paths {
             };
             cookie?: never;
         };
-        /** Compare two versions of a layer */
+        /** Compare two versions of a layer, or two namespaces */
         get: operations["diffConfig"];
         put?: never;
         post?: never;
@@ -904,7 +908,7 @@ export interface paths {
         /**
          * Return a layer to an earlier version
          * @description Without `version`, this ends a change that is under way, or else returns to the promoted version before the current
-         *     one. The value is offered to the readers, and has no trial. `If-Match` works as for `PUT`, so it fails during a change.
+         *     one, or deletes a layer that has just been created. The value is offered to the readers, and has no trial. `If-Match` works as for `PUT`, so it fails during a change.
          */
         post: operations["rollBackConfig"];
         delete?: never;
@@ -1978,7 +1982,7 @@ export interface components {
              * @description How the version of a configuration has ended
              * @enum {string}
              */
-            state?: "promoted" | "refused" | "rolled-back" | "replaced" | "invalid";
+            state?: "promoted" | "refused" | "rolled-back" | "replaced";
             /** @description The services of this namespace that read the configuration, as far as the client may read them */
             services?: string[];
             /** @description The origin whose state has changed */
@@ -2030,13 +2034,15 @@ export interface components {
         /** @description Segments that are separated by `/`, without `@` or white space. */
         ConfigName: string;
         ConfigVersionNumber: number;
+        /** @description The number of a version, or `NAMESPACE` or `NAMESPACE/LANE` for the merged value there. A namespace of only digits is written as `2024/`. */
+        ConfigSide: string;
         /** @description Identifies a value that a reader was given. It is opaque. */
         ConfigTag: string;
         /**
-         * @description How a text is written. `json` may have comments, and the value of `text` is one string.
+         * @description How a text is written. `json` may have comments, and the value of `text` is one string. The value of `binary` is an object whose member `$base64` has the bytes.
          * @enum {string}
          */
-        ConfigFormat: "json" | "yaml" | "toml" | "properties" | "env" | "text";
+        ConfigFormat: "json" | "yaml" | "toml" | "properties" | "env" | "text" | "binary";
         /** @description One version of what a namespace or a lane lays over a configuration. */
         ConfigLayer: {
             /** @description The configuration's name. */
@@ -2067,7 +2073,7 @@ export interface components {
             at?: string;
             /** @description The login that made it. */
             by?: string;
-            /** @description Whether an `apply` has written the layer, so that `prune` may delete it. Only a list of configurations says so. */
+            /** @description Whether an `apply` has written the layer. Only a list of configurations says so. */
             applied?: boolean;
         };
         /** @description The paths of the fields that a change touches, such as `limits.rate`. */
@@ -2086,10 +2092,10 @@ export interface components {
             /** @description Its number, which never means two values. */
             version: number;
             /**
-             * @description What became of it. `invalid` is a direct write of the key that readers cannot use.
+             * @description What became of it.
              * @enum {string}
              */
-            state: "offered" | "trial" | "promoted" | "refused" | "rolled-back" | "replaced" | "invalid";
+            state: "offered" | "trial" | "promoted" | "refused" | "rolled-back" | "replaced";
             /** @description It is the layer's value now. */
             current?: boolean;
             /** @description It deletes the layer. */
@@ -2133,16 +2139,18 @@ export interface components {
             /** @description The later value as JSON text, unless it is hidden. */
             after?: string;
         };
-        /** @description The differences between two versions of a layer. */
+        /** @description The differences between two versions of a layer, or between the merged values of two namespaces. */
         ConfigDiff: {
-            /** @description The earlier version, or 0 if there is none. */
+            /** @description The earlier version, or that of the first namespace's own layer. It is 0 if there is none. */
             from: number;
-            /** @description The later version. */
+            /** @description The later version, or that of the second namespace's own layer. It is 0 if there is none. */
             to: number;
             /** @description The values are left out, because the client may not read this secret. */
             hidden?: boolean;
             /** @description The fields that differ. */
             differences: components["schemas"]["ConfigDifference"][];
+            /** @description The number of further fields that differ, for which the answer has no room. */
+            more?: number;
         };
         /** @description One field of a merged value. */
         ConfigOrigin: {
@@ -2163,6 +2171,8 @@ export interface components {
             hidden?: boolean;
             /** @description The fields. */
             values: components["schemas"]["ConfigOrigin"][];
+            /** @description The number of further fields, for which the answer has no room. */
+            more?: number;
         };
         /** @description A program that follows a configuration, with its last answer. */
         ConfigReader: {
@@ -2236,6 +2246,8 @@ export interface components {
             restores?: number;
             /** @description The change deletes the layer. */
             deleted?: boolean;
+            /** @description The deletion also drops the layer's history. */
+            purged?: boolean;
             /** @description The configuration is a secret. */
             secret?: boolean;
             /** @description The fields that the change touches. */
@@ -2270,6 +2282,8 @@ export interface components {
             lane?: string;
             /** @description How their merged value would change. */
             differences: components["schemas"]["ConfigDifference"][];
+            /** @description The number of further fields that would change, for which the answer has no room. */
+            more?: number;
         };
         /** @description A higher layer that has other values for fields which a change touches, so that its readers do not get those. */
         ConfigHiding: {
@@ -2284,8 +2298,30 @@ export interface components {
             /** @description The first 10 of those fields. They are left out for a secret, and for a layer that the client may not read. */
             fields?: string[];
         };
+        /** @description A layer in which the registry differs from the files of an `apply`. */
+        ConfigDrift: {
+            /** @description The configuration's name. */
+            name: string;
+            /** @description The layer's namespace. */
+            ns: string;
+            /** @description The layer's lane, if it has one. */
+            lane?: string;
+            /** @description The layer's latest version. */
+            version: number;
+            /**
+             * @description A layer with a file was `edited` by hand, or is `foreign` if another owner wrote it. A layer without a file is `unfiled` if it was written by hand, and `unclaimed` if it comes from an `apply` that may or may not have been this owner's.
+             * @enum {string}
+             */
+            cause: "edited" | "foreign" | "unfiled" | "unclaimed";
+            /** @description The login that made that version. */
+            by?: string;
+            /** @description For whom that login acted. */
+            for?: string;
+            /** @description The owner that has applied the layer last, if it was named. */
+            owner?: string;
+        };
         /**
-         * @description How far a change has come. `unchanged` means that there was nothing to change, and `planned` is a dry run.
+         * @description How far a change has come. `unchanged` means that there was nothing to change, and `planned` is a dry run that no reader has refused.
          * @enum {string}
          */
         ConfigRolloutState: "offered" | "trial" | "promoted" | "refused" | "rolled-back" | "replaced" | "unchanged" | "planned";
@@ -2297,6 +2333,10 @@ export interface components {
             state: components["schemas"]["ConfigRolloutState"];
             /** @description There is nothing more to wait for. */
             done: boolean;
+            /** @description It is a dry run, so it has made no version. */
+            dryRun?: boolean;
+            /** @description The layers that differ from the files of an `apply`, and that it has left alone. Only the response to that request has them. */
+            drift?: components["schemas"]["ConfigDrift"][];
             /** @description What it waits for, or why it has ended. */
             reason?: string;
             /** @description No reader has objected and no harm was seen, but it was `refused` or `rolled-back` because it lacked evidence. */
@@ -2347,6 +2387,8 @@ export interface components {
             unknown?: string[];
             /** @description In a dry run, what the readers of each namespace would get. */
             effects?: components["schemas"]["ConfigEffect"][];
+            /** @description The number of further values that the dry run touches. The answer has no room for them, so they were not compared. */
+            moreEffects?: number;
         };
         /** @description Ends a change by hand. */
         ConfigRolloutPatch: {
@@ -2397,20 +2439,28 @@ export interface components {
             format: components["schemas"]["ConfigFormat"];
             /** @description The text. By default `textBase64` has it. */
             text?: string;
-            /** @description The file's bytes in base64, whose encoding the server then checks. By default `text` has them. */
+            /** @description The file's bytes in base64, whose encoding the server checks unless the format is `binary`. By default `text` has them. */
             textBase64?: string;
             /** @description Makes the configuration a secret. By default it stays what it is, and `false` makes a deleted secret public. */
             secret?: boolean;
             /** @description The file's path, for messages. By default they name the layer. */
             file?: string;
+            /** @description Works like the request's `overwrite`, for this file. By default the request decides. */
+            overwrite?: boolean;
         };
         /** @description Many layers that are written as one change. */
         ConfigApply: {
             /** @description The layers. */
             files: components["schemas"]["ConfigFile"][];
-            /** @description Deletes the layers that an earlier apply wrote and that `files` lacks, in the namespaces of `files`. By default nothing is deleted. */
+            /** @description Names the folder of which `files` are all the files, such as `github.com/acme/shop/config`. The layers that this owner has written and that `files` lacks are deleted. By default the files belong to no folder. */
+            owner?: string;
+            /** @description Only layers with these names are deleted, or reported, for lack of a file. A star at the end stands for any rest. By default all names count. */
+            names?: string[];
+            /** @description The same for namespaces. By default all count in a request for the default namespace, and otherwise the request's and those of `files`. */
+            namespaces?: components["schemas"]["Namespace"][];
+            /** @description Without `owner`, deletes the layers that requests without one wrote and that `files` lacks, in the namespaces of `files`. By default they stay. */
             prune?: boolean;
-            /** @description Also replaces layers that were edited by hand since the last apply. By default those get 409. */
+            /** @description Also replaces layers that were edited by hand, or that another owner wrote. By default those are left alone. */
             overwrite?: boolean;
         };
         /** @description A mistake in the text of a layer. */
@@ -2735,8 +2785,10 @@ export interface components {
         changeEvery: components["schemas"]["SecondsText"];
         /** @description The change is promoted only if the instances on trial were seen to get this many calls together. By default an idle service holds nothing, and with 0 neither does a busy one whose calls nobody counts. */
         changeMinCalls: number;
-        /** @description Only says what readers would get, and changes nothing. */
+        /** @description Changes nothing, and says what readers would get. Unless `force` is set, the response waits for the running readers to check the value, and is a 422 if one refuses it. */
         changeDryRun: boolean;
+        /** @description The write gets 412 unless the layer is at this version, or with 0 does not exist, and has no change under way. */
+        changeIfVersion: number;
         /** @description By default the response waits until the readers have answered the offer. With `wait`, or `wait=30` (seconds), it waits until the change is done, and with `respond-async` not at all. */
         changePrefer: string;
         /** @description What a row stands for. `service` gives one row for each service. */
@@ -5367,7 +5419,7 @@ export interface operations {
                 every?: components["parameters"]["changeEvery"];
                 /** @description The change is promoted only if the instances on trial were seen to get this many calls together. By default an idle service holds nothing, and with 0 neither does a busy one whose calls nobody counts. */
                 minCalls?: components["parameters"]["changeMinCalls"];
-                /** @description Only says what readers would get, and changes nothing. */
+                /** @description Changes nothing, and says what readers would get. Unless `force` is set, the response waits for the running readers to check the value, and is a 422 if one refuses it. */
                 dryRun?: components["parameters"]["changeDryRun"];
             };
             header?: {
@@ -5488,6 +5540,7 @@ export interface operations {
                     "application/toml": string;
                     "text/x-java-properties": string;
                     "text/x-dotenv": string;
+                    "application/octet-stream": string;
                 };
             };
             304: components["responses"]["NotModified"];
@@ -5530,8 +5583,10 @@ export interface operations {
                 every?: components["parameters"]["changeEvery"];
                 /** @description The change is promoted only if the instances on trial were seen to get this many calls together. By default an idle service holds nothing, and with 0 neither does a busy one whose calls nobody counts. */
                 minCalls?: components["parameters"]["changeMinCalls"];
-                /** @description Only says what readers would get, and changes nothing. */
+                /** @description Changes nothing, and says what readers would get. Unless `force` is set, the response waits for the running readers to check the value, and is a 422 if one refuses it. */
                 dryRun?: components["parameters"]["changeDryRun"];
+                /** @description The write gets 412 unless the layer is at this version, or with 0 does not exist, and has no change under way. */
+                ifVersion?: components["parameters"]["changeIfVersion"];
             };
             header?: {
                 /** @description The same as `ns`, which takes precedence. */
@@ -5554,7 +5609,7 @@ export interface operations {
         /**
          * @description The text. A generated client sends a file's bytes as `application/octet-stream`, with `format`. These content
          *     types need no `format`: `application/yaml`, `application/toml`, `text/x-java-properties`, `text/x-dotenv` and
-         *     `text/plain`.
+         *     `text/plain`. Without `format`, a stream of bytes that is no text is `binary`.
          */
         requestBody: {
             content: {
@@ -5587,6 +5642,8 @@ export interface operations {
     deleteConfig: {
         parameters: {
             query?: {
+                /** @description The layer's history goes too, so that its room is free. This also works for a layer that is deleted already. */
+                purge?: boolean;
                 /** @description The namespace of the layer, or of the reader. The default is `default`. */
                 ns?: components["parameters"]["configNs"];
                 /** @description The lane of the layer, or of the reader. By default there is none. */
@@ -5605,8 +5662,10 @@ export interface operations {
                 every?: components["parameters"]["changeEvery"];
                 /** @description The change is promoted only if the instances on trial were seen to get this many calls together. By default an idle service holds nothing, and with 0 neither does a busy one whose calls nobody counts. */
                 minCalls?: components["parameters"]["changeMinCalls"];
-                /** @description Only says what readers would get, and changes nothing. */
+                /** @description Changes nothing, and says what readers would get. Unless `force` is set, the response waits for the running readers to check the value, and is a 422 if one refuses it. */
                 dryRun?: components["parameters"]["changeDryRun"];
+                /** @description The write gets 412 unless the layer is at this version, or with 0 does not exist, and has no change under way. */
+                ifVersion?: components["parameters"]["changeIfVersion"];
             };
             header?: {
                 /** @description The same as `ns`, which takes precedence. */
@@ -5700,10 +5759,10 @@ export interface operations {
                 ns?: components["parameters"]["configNs"];
                 /** @description The lane of the layer, or of the reader. By default there is none. */
                 lane?: components["parameters"]["configLane"];
-                /** @description The earlier version. The default is the promoted one before `to`. */
-                from?: components["schemas"]["ConfigVersionNumber"];
-                /** @description The later version. The default is the current one. */
-                to?: components["schemas"]["ConfigVersionNumber"];
+                /** @description The earlier version, by default the promoted one before `to`, or a namespace. If only `to` is a namespace, the default is the request's. */
+                from?: components["schemas"]["ConfigSide"];
+                /** @description The later version, by default the current one, or a namespace. If only `from` is a namespace, the default is the request's. */
+                to?: components["schemas"]["ConfigSide"];
             };
             header?: {
                 /** @description The same as `ns`, which takes precedence. */
@@ -5975,8 +6034,10 @@ export interface operations {
                 every?: components["parameters"]["changeEvery"];
                 /** @description The change is promoted only if the instances on trial were seen to get this many calls together. By default an idle service holds nothing, and with 0 neither does a busy one whose calls nobody counts. */
                 minCalls?: components["parameters"]["changeMinCalls"];
-                /** @description Only says what readers would get, and changes nothing. */
+                /** @description Changes nothing, and says what readers would get. Unless `force` is set, the response waits for the running readers to check the value, and is a 422 if one refuses it. */
                 dryRun?: components["parameters"]["changeDryRun"];
+                /** @description The write gets 412 unless the layer is at this version, or with 0 does not exist, and has no change under way. */
+                ifVersion?: components["parameters"]["changeIfVersion"];
             };
             header?: {
                 /** @description The same as `ns`, which takes precedence. */

@@ -76,7 +76,7 @@ export const CONFIG_CHANGE_HANDLERS = {
 } satisfies Partial<Handlers>;
 
 async function applyConfigs(context: V1Context, request: V1Request<'applyConfigs'>): Promise<Reply> {
-  const body = await request.longJson(APPLY_BYTES_MAX, (bytes) =>
+  const body = await request.json(APPLY_BYTES_MAX, (bytes) =>
     context.configs.worker.run(request.call, 'parseBody', bytes),
   );
   const { ns, query, call } = request;

@@ -49,6 +49,8 @@ type OperationBody<Op extends OperationId> = OpenApiOperations[Op] extends {
   ? B
   : never;
 
+type ParseElsewhere = (bytes: Uint8Array) => Promise<JsonBody>;
+
 /** A body of this size is read before its sender is known. The longest login fits. */
 export const ANONYMOUS_BYTES = 32 * 1024;
 
@@ -155,13 +157,16 @@ export class V1Request<Op extends OperationId> {
       : Number(length) > ANONYMOUS_BYTES;
   }
 
-  /** Gives `undefined` if an optional body is absent. It returns a promise only if it has to wait. */
-  json(limit?: number): OperationBody<Op> | Promise<OperationBody<Op>> {
+  /**
+   * Gives `undefined` if an optional body is absent. It returns a promise only if it has to wait. A body that may be too long
+   * for this thread needs a function that can `parse` it on another.
+   */
+  json(limit?: number, parse?: ParseElsewhere): OperationBody<Op> | Promise<OperationBody<Op>> {
+    if (parse) return this.#readLongJson(limit, parse);
     return whenReady(this.bytes(limit), (bytes) => this.decode(this.#parsed(bytes), bytes.length));
   }
 
-  /** Works like `json`, for a body that may be too long to `parse` on this thread. */
-  async longJson(limit: number, parse: (bytes: Uint8Array) => Promise<JsonBody>): Promise<OperationBody<Op>> {
+  async #readLongJson(limit: number | undefined, parse: ParseElsewhere): Promise<OperationBody<Op>> {
     const bytes = await this.bytes(limit);
     const validate = this.#validator.findBodyValidator(this.header('content-type'));
     const { value, parts } = await parse(bytes);

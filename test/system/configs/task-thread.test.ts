@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import type { Worker } from 'node:worker_threads';
-import { ConfigMistake } from '../values/mistake.ts';
-import { type Question, unwrap } from './messages.ts';
-import { TaskThread, type ThreadLimits } from './task-thread.ts';
+import { ConfigMistake } from '../../../packages/configs/src/values/mistake.ts';
+import { type Question, unwrap } from '../../../packages/configs/src/worker/messages.ts';
+import { TaskThread, type ThreadLimits } from '../../../packages/configs/src/worker/task-thread.ts';
 
 const SMALL: Question = { task: 'parse', args: ['json', '{"rate":1}'] };
 /** Its differences take seconds and gigabytes. */
