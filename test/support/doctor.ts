@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
 import { MUSTERD } from './programs.ts';
 
 export type Report = {
   readonly findings: readonly { check: string; problem: string; remedy: string }[];
   readonly skipped: readonly { check: string; reason: string }[];
+  readonly notes: readonly { check: string; note: string }[];
   readonly passed: readonly string[];
   readonly versions: readonly { member: string; version: string; commit: string }[];
 };
@@ -25,6 +27,13 @@ export async function runDoctor(env: NodeJS.ProcessEnv, ...flags: readonly strin
   const { status, stdout, stderr } = await runMusterd(['doctor', '-w', 'json', ...PATIENT, ...flags], env);
   assert.notEqual(stdout, '', stderr);
   return { status, stderr, ...(JSON.parse(stdout) as Report) };
+}
+
+/** Runs the command with which a message says to publish a plain key, in a shell. */
+export async function runRemedy(message: string, env: NodeJS.ProcessEnv): Promise<void> {
+  const command = /publish it with: (.*--format json)/.exec(message)?.[1] ?? assert.fail(message);
+  const script = `musterd() { '${process.execPath}' '${MUSTERD}' "$@"; }; ${command}`;
+  await promisify(execFile)('sh', ['-c', script], { env: { ...process.env, ...env } });
 }
 
 /** Asserts that there are these findings and no others. A pattern is matched against `check: problem remedy`. */
