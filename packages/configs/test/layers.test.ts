@@ -134,7 +134,7 @@ test('a history has 100 versions, and keeps the current one and the target of a 
   await set('orders', '{"rate":1}');
   await set('orders', '{"rate":2}');
   for (let at = 0; at < 110; at++) {
-    await wait(member.api.put({ key: Buffer.from('config/orders'), value: Buffer.from(`{ broken ${at}`) }));
+    await wait(member.api.put({ key: Buffer.from('config/orders'), value: Buffer.from(`${at}`) }));
     await cluster.run(2500);
     if (at % 50 === 0) await compact();
   }

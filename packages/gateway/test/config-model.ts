@@ -176,8 +176,10 @@ export async function runConfigModel(seed: number): Promise<void> {
     followSocket(run, 'page', false),
     followSocket(run, 'reader1', true),
     followSocket(run, 'reader2', true),
-    followRequests(run, 'getter', ''),
-    followRequests(run, 'poller', '&wait=20ms'),
+    // Each request brings its server up to date, which would hide a fault of its watch.
+    ...(seed % 2 === 0
+      ? []
+      : [followRequests(run, 'getter', ''), followRequests(run, 'poller', '&wait=20ms')]),
   ];
   try {
     for (let number = 1; number <= WRITES && run.violations.length === 0; number++) {
