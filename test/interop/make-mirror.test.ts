@@ -1,7 +1,7 @@
 /** `make-mirror` from etcd to Muster. Each test has its own prefix. */
 import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
-import type { ConfigHistory, EventList } from '@muster/contract';
+import type { EventList } from '@muster/contract';
 import { connectEtcd, type RemoteEtcd } from '@muster/etcd-client';
 import type { EtcdApi, RequestOp } from '@muster/kv';
 import { Child } from '../support/child.ts';
@@ -132,7 +132,9 @@ test("make-mirror refuses to lose configurations unasked, and leaves the destina
   await until(() => /default\/orders.*--skip-config-layers/.test(refused.output));
 
   const mirror = startMirror(t, clusters, '--skip-config-layers');
-  await mirror.ready(async () => assert.match(await (await fetch(`${to}/configs/orders`)).text(), /plain key/));
+  await mirror.ready(async () =>
+    assert.match(await (await fetch(`${to}/configs/orders`)).text(), /plain key/),
+  );
   await callRest(`${to}/configs/orders`, undefined, 'PUT', { rate: 9 });
   await callRest(`${from}/configs/orders`, undefined, 'PUT', { rate: 2 });
   await callRest(`${from}/kv/later`, undefined, 'PUT', {});

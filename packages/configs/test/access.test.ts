@@ -75,7 +75,8 @@ test("a client that may not write a configuration's key gets the store's refusal
   const { set, put, ann } = await startWithAnn(['read', 'config/orders']);
   await set('orders', '1');
 
-  for (const value of ['2', undefined]) assert.equal(await codeOf(put('config/orders', value, ann)), 'PERMISSION_DENIED');
+  for (const value of ['2', undefined])
+    assert.equal(await codeOf(put('config/orders', value, ann)), 'PERMISSION_DENIED');
 });
 
 test('an operator sees the names and versions of a secret, and no value, hash or hint of one', async () => {
@@ -169,7 +170,9 @@ test('events name the layer, the version, the author and the outcome, for those 
   await set('orders', '{"rate":1}', { call: root, note: 'why' });
   await set('orders@prod', '{"rate":2}', { call: root });
   await set('db', '{"password":"hunter2"}', { call: root, secret: true });
-  await wait(member.api.put({ key: Buffer.from('config/orders'), value: Buffer.from('{"password":hunter2}') }, root));
+  await wait(
+    member.api.put({ key: Buffer.from('config/orders'), value: Buffer.from('{"password":hunter2}') }, root),
+  );
   await cluster.run(3000);
   const list = async (ns: string, call: CallOptions) =>
     (await wait(registry.listEvents({ ns }, call))).result.events;

@@ -10,7 +10,10 @@ type Row = readonly [revision: number, key: string, value: string];
 
 async function open(release: string) {
   const text = readFileSync(new URL(`fixtures/${release}.jsonl`, import.meta.url), 'utf8');
-  const rows = text.trimEnd().split('\n').map((line): Row => JSON.parse(line));
+  const rows = text
+    .trimEnd()
+    .split('\n')
+    .map((line): Row => JSON.parse(line));
   const byRevision = groupBy(rows, ([revision]) => revision);
 
   const server = await startAlone(async (cluster, api) => {
@@ -40,13 +43,22 @@ for (const release of ['4a030255', '28890b87'])
     const server = await open(release);
     const { configs, get, put, keys, versions, rows, wait } = server;
 
-    assert.deepEqual(await listTexts(server, 'orders'), ['1 promoted {"rate":1}', '2 promoted {"rate":2}', '3 current {"rate":1}']);
+    assert.deepEqual(await listTexts(server, 'orders'), [
+      '1 promoted {"rate":1}',
+      '2 promoted {"rate":2}',
+      '3 current {"rate":1}',
+    ]);
     const [third, second] = await versions('orders');
     assert.deepEqual([third?.restores, second?.note, second?.by ?? second?.for], [1, 'rate 2', 'ann']);
-    assert.deepEqual(await listTexts(server, 'curled'), ['1 promoted {"db":"published"}', '2 current {"db":"direct"}']);
+    assert.deepEqual(await listTexts(server, 'curled'), [
+      '1 promoted {"db":"published"}',
+      '2 current {"db":"direct"}',
+    ]);
     assert.deepEqual(await listTexts(server, 'broken'), ['1 current {"db":"good"}', '2 refused {"db":']);
 
-    const stored = Object.fromEntries(rows.flatMap(([, key, value]) => (key.startsWith('config/') ? [[key, value]] : [])));
+    const stored = Object.fromEntries(
+      rows.flatMap(([, key, value]) => (key.startsWith('config/') ? [[key, value]] : [])),
+    );
     assert.deepEqual(await keys('config/'), { ...stored, 'config/broken': '{"db":"good"}' });
 
     await assert.rejects(get('direct'), { code: 'INVALID_CONFIG', detail: /config set direct/ });
@@ -62,7 +74,11 @@ test('4a030255: a value with a repeated name is read as its programs did, also b
   assert.deepEqual(await listTexts(server, 'repeated'), ['1 current {"//":"a","db":"production","//":"b"}']);
   assert.equal(await server.get('repeated'), '{"//":"b","db":"production"}');
   await server.set('repeated@prod', '{"pool":5}');
-  assert.deepEqual(JSON.parse((await server.get('repeated@prod')) ?? ''), { '//': 'b', db: 'production', pool: 5 });
+  assert.deepEqual(JSON.parse((await server.get('repeated@prod')) ?? ''), {
+    '//': 'b',
+    db: 'production',
+    pool: 5,
+  });
 });
 
 test('28890b87: layers, lanes, texts, secrets and deletions keep their values and histories', async () => {
@@ -81,7 +97,9 @@ test('28890b87: layers, lanes, texts, secrets and deletions keep their values an
     { a: 1, b: 2 },
   ]);
   assert.equal(configs.table.isSecret('db'), true);
-  assert.deepEqual(await listTexts(server, 'shop'), ['1 current # the default\ndb: { host: main, pool: 5 }\n']);
+  assert.deepEqual(await listTexts(server, 'shop'), [
+    '1 current # the default\ndb: { host: main, pool: 5 }\n',
+  ]);
   assert.deepEqual(await listTexts(server, 'db'), ['1 promoted PASSWORD=old', '2 current PASSWORD=new']);
   assert.deepEqual(await listTexts(server, 'gone'), ['1 promoted 1', '2 promoted deleted']);
 });

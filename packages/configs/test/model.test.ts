@@ -31,7 +31,10 @@ class Model {
     await cluster.elect();
     for (const member of cluster.members) this.#serve(member);
     const files = NAMES.map((name) => ({ name, format: 'json', text: `{"${name}":0}` }) as const);
-    await cluster.wait((this.#servers.values().next().value as Server).configs.apply({ files }, {}, OWN), 120_000);
+    await cluster.wait(
+      (this.#servers.values().next().value as Server).configs.apply({ files }, {}, OWN),
+      120_000,
+    );
 
     for (let round = 0; round < ROUNDS; round++) {
       for (let count = cluster.prng.int(1, 4); count > 0; count--) this.#act();

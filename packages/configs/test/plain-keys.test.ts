@@ -11,14 +11,25 @@ const IS_PLAIN = { code: 'INVALID_CONFIG', detail: /ctl get config\/rate .* must
 /** The servers have reviewed a key after this time. */
 const REVIEWED_MS = 3000;
 
-const toPut = (key: string, value: string): RequestOp => ({ type: 'put', put: { key: utf8(key), value: utf8(value) } });
+const toPut = (key: string, value: string): RequestOp => ({
+  type: 'put',
+  put: { key: utf8(key), value: utf8(value) },
+});
 
 const putAll = (api: EtcdApi, values: Record<string, string>) =>
-  api.txn({ compare: [], success: Object.entries(values).map(([key, value]) => toPut(key, value)), failure: [] });
+  api.txn({
+    compare: [],
+    success: Object.entries(values).map(([key, value]) => toPut(key, value)),
+    failure: [],
+  });
 
 /** The transaction with which 1.0.0-rc.2 wrote a version. */
-const setAsBefore = (api: EtcdApi, name: string, number: number, version: { text: string; [field: string]: unknown }) =>
-  putAll(api, { [`config/${name}`]: version.text, [`config/${name}@${number}`]: JSON.stringify(version) });
+const setAsBefore = (
+  api: EtcdApi,
+  name: string,
+  number: number,
+  version: { text: string; [field: string]: unknown },
+) => putAll(api, { [`config/${name}`]: version.text, [`config/${name}@${number}`]: JSON.stringify(version) });
 
 /** Lists a layer's versions with their texts, the oldest first. */
 async function listTexts({ configs, versions, wait }: Server, name: string): Promise<string[]> {
@@ -36,8 +47,16 @@ test("every kind of write of a configuration's key is refused, and changes nothi
   await put('config/other', 'plain');
   const key = utf8('config/orders');
   const { id: lease } = await wait(api.leaseGrant({ id: 0n, ttlSeconds: 60 }));
-  const ifAbsent: Compare = { key, target: 'version', result: 'equal', operand: { kind: 'version', number: 0 } };
-  const nested: RequestOp = { type: 'txn', txn: { compare: [ifAbsent], success: [], failure: [toPut('config/orders', '2')] } };
+  const ifAbsent: Compare = {
+    key,
+    target: 'version',
+    result: 'equal',
+    operand: { kind: 'version', number: 0 },
+  };
+  const nested: RequestOp = {
+    type: 'txn',
+    txn: { compare: [ifAbsent], success: [], failure: [toPut('config/orders', '2')] },
+  };
 
   for (const write of [
     () => api.put({ key, value: utf8('2') }),
@@ -60,7 +79,10 @@ test('the keys around a configuration are plain keys, and so is its own after it
   await assert.rejects(put('config/tax', '2'), { code: 'CONFLICT' });
 
   for (const key of ['config/orders/a', 'config/orders-2', 'config/orders@7']) await put(key, '{}');
-  assert.equal((await wait(api.deleteRange({ key: utf8('config/orders!'), rangeEnd: utf8('config0') }))).deleted, 3);
+  assert.equal(
+    (await wait(api.deleteRange({ key: utf8('config/orders!'), rangeEnd: utf8('config0') }))).deleted,
+    3,
+  );
   await wait(configs.delete(toId('orders'), {}, OWN));
   await put('config/orders', '2');
   await cluster.run(REVIEWED_MS);
@@ -91,13 +113,21 @@ test('a reader of a plain key is told how to publish it, also beside a configura
   const { cluster, configs, set, get, put, wait } = await startAlone();
   await set('orders', '{}');
   const errors: KvError[] = [];
-  const sink = { call: () => OWN, hasRoom: () => true, tell() {}, end: (error: KvError) => void errors.push(error) };
+  const sink = {
+    call: () => OWN,
+    hasRoom: () => true,
+    tell() {},
+    end: (error: KvError) => void errors.push(error),
+  };
   await wait(configs.following.follow({ names: ['rate'], ns: 'prod' }, sink).start());
 
   await put('config/rate', '{"a":1,}');
   await cluster.run(REVIEWED_MS);
 
-  assert.deepEqual(errors.map(({ code }) => code), [IS_PLAIN.code]);
+  assert.deepEqual(
+    errors.map(({ code }) => code),
+    [IS_PLAIN.code],
+  );
   for (const path of ['rate', 'rate@prod', 'rate,orders']) await assert.rejects(get(path), IS_PLAIN);
   await put('config/rate', undefined);
   assert.equal(await get('rate'), undefined);
@@ -107,7 +137,8 @@ test('publishing a plain key keeps what it held, and frees it from its lease', a
   const server = await startAlone();
   const { cluster, api, set, keys, wait } = server;
   const { id: lease } = await wait(api.leaseGrant({ id: 0n, ttlSeconds: 3 }));
-  for (const name of ['same', 'other']) await wait(api.put({ key: utf8(`config/${name}`), value: utf8('1'), lease }));
+  for (const name of ['same', 'other'])
+    await wait(api.put({ key: utf8(`config/${name}`), value: utf8('1'), lease }));
 
   await set('same', '1\n');
   await set('other', '2');
@@ -133,7 +164,9 @@ test('a write past the servers reaches no reader, is undone, and stays as a refu
 
   for (const value of ['{"db":', undefined, '"good"']) {
     const key = utf8('config/orders');
-    await wait<unknown>(value ? member.api.put({ key, value: utf8(value) }) : member.api.deleteRange({ key }));
+    await wait<unknown>(
+      value ? member.api.put({ key, value: utf8(value) }) : member.api.deleteRange({ key }),
+    );
     assert.equal(await get('orders'), '"good"');
     await cluster.run(REVIEWED_MS);
     assert.deepEqual(await keys('config/'), { 'config/orders': '"good"' });
@@ -171,7 +204,10 @@ test('writes from while no server ran are undone, also after a compaction', asyn
   await cluster.run(REVIEWED_MS);
 
   assert.deepEqual(Object.values(await keys('config/')), ['1', '1', '1']);
-  assert.deepEqual(names.map((name) => configs.table.getHead(toId(name))?.last), [2, 2, 1]);
+  assert.deepEqual(
+    names.map((name) => configs.table.getHead(toId(name))?.last),
+    [2, 2, 1],
+  );
 });
 
 test('the history of 1.0.0-rc.2 is imported whole, with the direct writes that followed it', async () => {
@@ -202,7 +238,12 @@ test('the history of 1.0.0-rc.2 is imported whole, with the direct writes that f
   );
   assert.deepEqual([history[3]?.at, history[3]?.note], [at, 'first']);
   assert.deepEqual(await keys('config/orders'), copies);
-  assert.deepEqual(await listTexts(server, 'curled'), ['1 promoted 1', '2 promoted 2', '3 promoted 3', '4 refused {']);
+  assert.deepEqual(await listTexts(server, 'curled'), [
+    '1 promoted 1',
+    '2 promoted 2',
+    '3 promoted 3',
+    '4 refused {',
+  ]);
   assert.deepEqual([await get('curled'), (await keys('config/curled'))['config/curled']], ['3', '3']);
   assert.deepEqual(await listTexts(server, 'gone'), ['1 promoted 1', '2 promoted deleted']);
 

@@ -36,7 +36,8 @@ export function getFormatOfFile(path: string): TextFormat {
 }
 
 /** Whether bytes are no text in UTF-8. */
-export const isBinary = (bytes: Uint8Array): boolean => bytes.includes(0) || utf8TextOrUndefined(bytes) === undefined;
+export const isBinary = (bytes: Uint8Array): boolean =>
+  bytes.includes(0) || utf8TextOrUndefined(bytes) === undefined;
 
 /** Works like `getFormatOfFile`, but a file whose extension names no format is `binary` if it is no text. */
 export function getFormatOfContent(path: string, bytes: Uint8Array): ConfigFormat {

@@ -59,7 +59,8 @@ export function isOnlyAdopted(
 }
 
 /** Quotes a name for a shell, if it needs that. */
-const toWord = (name: string): string => (/^[\w./-]+$/.test(name) ? name : `'${name.replaceAll("'", `'\\''`)}'`);
+const toWord = (name: string): string =>
+  /^[\w./-]+$/.test(name) ? name : `'${name.replaceAll("'", `'\\''`)}'`;
 
 /**
  * Tells how the plain key `config/NAME` becomes a configuration. With `--format`, the pipe's line break stays in the text.

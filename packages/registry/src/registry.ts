@@ -442,7 +442,7 @@ export class Registry {
 }
 
 function buildWriter(context: StoreContext, options: RegistryOptions, revocations: Revocations): Writer {
-  const { clock, log } = context;
+  const { log } = context;
   const { registrants, identifyAuthor: identify = async () => undefined } = options;
   return {
     store: { api: options.writeApi ?? options.api, log },

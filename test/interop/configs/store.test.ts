@@ -99,7 +99,10 @@ async function testCopy({ operator, direct }: Setup, isEtcd: boolean): Promise<v
   assert.deepEqual(await operator.call('GET', '/v1/configs/orders'), { db: 'good' });
   await until(async () => (await operator.send('GET', '/v1/kv/config/orders')).text.includes('good'));
   const { versions } = await operator.call<ConfigHistory>('GET', '/v1/configs/orders/versions');
-  assert.deepEqual(versions.map(({ state }) => state), ['refused', 'promoted']);
+  assert.deepEqual(
+    versions.map(({ state }) => state),
+    ['refused', 'promoted'],
+  );
   assert.deepEqual(await operator.call('GET', '/v1/configs/orders?version=2'), { db: 'straight' });
 }
 

@@ -114,7 +114,8 @@ test('doctor names what 28890b87 has only adopted, and its remedy carries a name
   const [first, , last] = urls as [string, string, string];
   const read = async (url: string, name: string) => (await fetch(`${url}/v1/configs/${name}`)).text();
   const env = { MUSTER_ENDPOINTS: first };
-  const findAdopted = async () => (await runDoctor(env, '--development')).findings.find(({ check }) => check === 'configs');
+  const findAdopted = async () =>
+    (await runDoctor(env, '--development')).findings.find(({ check }) => check === 'configs');
 
   await callRest(`${first}/v1/configs/orders`, undefined, 'PUT', { rate: 1 });
   for (const name of ['flags', 'other']) await putKey(first, `config/${name}`, '{"on":true}');

@@ -12,7 +12,7 @@ import { temporaryDirectory } from '../../support/at-exit.ts';
 import { CutProxy } from '../../support/cut-proxy.ts';
 import { until } from '../../support/until.ts';
 import type { StartCluster, TestCluster } from './cluster.ts';
-import { getValue, startReader, waitForRate } from './reader-process.ts';
+import { startReader } from './reader-process.ts';
 
 const SCHEMA = z.object({ rate: z.number() });
 const URL = 'http://127.0.0.1:1/';

@@ -47,7 +47,9 @@ test('up publishes them from its folder, and a program gets them as files, also 
 
   const renewed = EVERY_BYTE.toReversed();
   writeFiles({ 'config/trust.p12': renewed }, project.cwd);
-  await until(async () => (await project.get('api'))['trust.p12'] === Buffer.from(renewed).toString('base64'));
+  await until(
+    async () => (await project.get('api'))['trust.p12'] === Buffer.from(renewed).toString('base64'),
+  );
 });
 
 test('the commands, REST and the SDK write and read them', async (t) => {
@@ -58,7 +60,11 @@ test('the commands, REST and the SDK write and read them', async (t) => {
   const folder = writeFiles(Object.fromEntries(ENTRIES.map(({ file, bytes }) => [file, bytes])));
   const read = async (name: string) => Buffer.from((await send(muster, configs.bytes({ name }))).body);
   const get = async (...args: string[]) =>
-    (await promisify(execFile)(MUSTERCTL, [`--endpoints=${endpoints}`, 'config', 'get', ...args], { encoding: 'buffer' })).stdout;
+    (
+      await promisify(execFile)(MUSTERCTL, [`--endpoints=${endpoints}`, 'config', 'get', ...args], {
+        encoding: 'buffer',
+      })
+    ).stdout;
 
   await ctl.config('apply', folder);
   for (const { name, bytes } of ENTRIES) assert.deepEqual(await read(name), bytes, name);
@@ -73,6 +79,9 @@ test('the commands, REST and the SDK write and read them', async (t) => {
   for (const name of ['by-file', 'by-sdk', 'by-rest']) assert.deepEqual(await read(name), EVERY_BYTE, name);
   assert.deepEqual(await read('proxy'), FILES.Caddyfile[1]);
 
-  await assert.rejects(send(muster, configs.set({ name: 'large' }, { text: new Uint8Array(921_601) })), /921600 bytes/);
+  await assert.rejects(
+    send(muster, configs.set({ name: 'large' }, { text: new Uint8Array(921_601) })),
+    /921600 bytes/,
+  );
   await send(muster, configs.set({ name: 'large' }, { text: new Uint8Array(921_600) }));
 });

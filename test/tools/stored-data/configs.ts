@@ -21,7 +21,13 @@ if (!commit || !fixture) throw new Error('Usage: configs.ts COMMIT FIXTURE');
 const { musterd } = await installRelease(commit);
 const directory = temporaryDirectory('stored-configs');
 const [url, peerUrl] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`) as [string, string];
-const place = { name: 'm1', clientUrl: url, peerUrl, initialCluster: `m1=${peerUrl}`, dataDir: join(directory, 'data') };
+const place = {
+  name: 'm1',
+  clientUrl: url,
+  peerUrl,
+  initialCluster: `m1=${peerUrl}`,
+  dataDir: join(directory, 'data'),
+};
 const member = makeMember({ ...place, flags: [], env: {}, server: musterd, command: ['server'] });
 
 const config = (...args: string[]) =>
@@ -53,7 +59,8 @@ async function storeInRc3(): Promise<void> {
   config('set', 'shop', '# the default\ndb: { host: main, pool: 5 }\n', '--format=yaml');
   config('set', 'shop', 'db.host = "prod"\n', '--format=toml', '--namespace=prod');
   config('set', 'shop', '{"db":{"pool":1}}', '--namespace=prod', '--lane=eva');
-  for (const password of ['old', 'new']) config('set', 'db', `PASSWORD=${password}`, '--format=env', '--secret');
+  for (const password of ['old', 'new'])
+    config('set', 'db', `PASSWORD=${password}`, '--format=env', '--secret');
   config('set', 'edge', 'worker_processes 1;\n', '--format=text');
   config('set', 'gone', '1');
   config('delete', 'gone');
@@ -68,9 +75,13 @@ try {
   await setTimeout(ADOPTION_MS);
 
   const all = { key: base64('\0'), range_end: base64('\0') };
-  const { kvs } = (await post(url, '/v3/kv/range', all)) as { kvs: Record<'key' | 'value' | 'mod_revision', string>[] };
+  const { kvs } = (await post(url, '/v3/kv/range', all)) as {
+    kvs: Record<'key' | 'value' | 'mod_revision', string>[];
+  };
   const rows = kvs
-    .map(({ key, value, mod_revision }) => [Number(mod_revision), fromBase64(key), fromBase64(value)] as const)
+    .map(
+      ({ key, value, mod_revision }) => [Number(mod_revision), fromBase64(key), fromBase64(value)] as const,
+    )
     .filter(([, key]) => /^(config|\/muster-configs)\//.test(key));
   writeFileSync(fixture, rows.map((row) => `${JSON.stringify(row)}\n`).join(''));
 } finally {

@@ -144,7 +144,9 @@ export class ConfigPublisher {
 
     const edited = saved.filter((file) => answer.drift?.some((layer) => isSameLayer(layer, file)));
     if (edited.length > 0) {
-      this.#say(`${listFiles(edited)} replaces an edit by hand, which \`musterd ctl config history\` still has`);
+      this.#say(
+        `${listFiles(edited)} replaces an edit by hand, which \`musterd ctl config history\` still has`,
+      );
       answer = await this.#request(files.map((file) => ({ ...file, overwrite: edited.includes(file) })));
     }
 
@@ -159,7 +161,10 @@ export class ConfigPublisher {
     const scope = { owner: nameOwner(this.#folder), names: [...names], namespaces: [...new Set(namespaces)] };
     const lane = this.#source.env.MUSTER_LANE || undefined;
 
-    const request = configs.apply({ files: [...files], ...scope }, { by: 'musterd up', lane, ...TRIAL, wait: 0 });
+    const request = configs.apply(
+      { files: [...files], ...scope },
+      { by: 'musterd up', lane, ...TRIAL, wait: 0 },
+    );
     return (await send(await this.#connect(), request)).body;
   }
 
@@ -179,7 +184,9 @@ export class ConfigPublisher {
 
   /** Follows a change to its end, and prints that. */
   async #report(first: ConfigRollout): Promise<void> {
-    const versions = first.layers.map(({ name, version, deleted }) => (deleted ? `${name} deleted` : `${name} v${version}`));
+    const versions = first.layers.map(({ name, version, deleted }) =>
+      deleted ? `${name} deleted` : `${name} v${version}`,
+    );
     const subject = abridgeList(versions);
     if (!first.done) this.#say(`${this.#folder}/ is being applied: ${subject}`);
 

@@ -37,7 +37,8 @@ export class PrivateFolder {
 
     for (const [name, content] of files) {
       const path = join(this.path, name);
-      const isCurrent = isDeepStrictEqual(this.#written.get(name), content) && lstatSync(path, { throwIfNoEntry: false });
+      const isCurrent =
+        isDeepStrictEqual(this.#written.get(name), content) && lstatSync(path, { throwIfNoEntry: false });
       if (!isCurrent) replaceFile(path, content);
       this.#written.set(name, content);
     }

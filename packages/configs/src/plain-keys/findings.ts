@@ -108,7 +108,11 @@ export async function examineKeys(parts: StoreParts, names: readonly string[], e
 }
 
 /** Examines the keys of all names on a current table, and writes the findings in as many drafts as they need. */
-export async function writeFindings(parts: StoreParts, names: readonly string[], examine: Examine): Promise<void> {
+export async function writeFindings(
+  parts: StoreParts,
+  names: readonly string[],
+  examine: Examine,
+): Promise<void> {
   for (let due = names, left = names; due.length > 0; due = left)
     await parts.writer.propose(async () => {
       const examined = await examineKeys(parts, due, examine);

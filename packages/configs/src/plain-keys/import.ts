@@ -47,7 +47,7 @@ async function readPutsBetween(store: OwnStore, since: number, present: Sighting
   const { name } = present;
   const puts: Write[] = [];
   let { revision } = present;
-  for (let bytes = 0; revision > since && puts.length < HISTORY.versions && bytes < HISTORY.bytes / 2; ) {
+  for (let bytes = 0; revision > since && puts.length < HISTORY.versions && bytes < HISTORY.bytes / 2;) {
     const read = await unless('COMPACTED', store.range({ key: toPlainKey(name), revision: revision - 1 }));
     const [earlier] = read?.kvs ?? [];
     if (!earlier || earlier.modRevision <= since) break;
@@ -59,7 +59,11 @@ async function readPutsBetween(store: OwnStore, since: number, present: Sighting
   return puts;
 }
 
-async function addVersions({ worker }: StoreParts, findings: Findings, writes: readonly Write[]): Promise<void> {
+async function addVersions(
+  { worker }: StoreParts,
+  findings: Findings,
+  writes: readonly Write[],
+): Promise<void> {
   const added = new Map<number, Version>();
   let current: { readonly version: Version; readonly json: string | undefined } | undefined;
   let last = 0;
@@ -82,7 +86,13 @@ async function addVersions({ worker }: StoreParts, findings: Findings, writes: r
       copied: kept && true,
       before: current?.version.version,
       fallback: restored ? restored.fallback : findFallback(current?.version, content?.sourceHash),
-      fields: await worker.run({ readersOf: write.name }, 'summarize', toStack(current?.json), toStack(content?.json), FIELDS),
+      fields: await worker.run(
+        { readersOf: write.name },
+        'summarize',
+        toStack(current?.json),
+        toStack(content?.json),
+        FIELDS,
+      ),
     });
     added.set(number, version);
     last = number;

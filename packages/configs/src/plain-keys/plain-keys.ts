@@ -67,9 +67,11 @@ export class PlainKeyKeeper implements PlainKeys {
   async awaitImport(names?: readonly string[]): Promise<void> {
     const { store, table } = this.#parts;
     const isKnown = () => this.#hasImported || names?.every((name) => table.getHead(toDefaultLayer(name)));
-    for (const endMs = store.clock.nowMs() + IMPORT_MS; !isKnown(); ) {
+    for (const endMs = store.clock.nowMs() + IMPORT_MS; !isKnown();) {
       if (store.clock.nowMs() >= endMs)
-        throw new KvError('DEADLINE', { detail: 'this server is still reading the keys under config/: try again' });
+        throw new KvError('DEADLINE', {
+          detail: 'this server is still reading the keys under config/: try again',
+        });
       this.#demand.wake();
       await this.#imported.wait(store.clock, REVIEW_MS);
     }
@@ -116,7 +118,8 @@ export class PlainKeyKeeper implements PlainKeys {
   async #list(previous: Position | undefined): Promise<Position> {
     const { table } = this.#parts;
     const header = await table.sync();
-    const isSameStore = previous?.epoch === formatEpoch(header) && previous.revision <= (header.revision ?? 0);
+    const isSameStore =
+      previous?.epoch === formatEpoch(header) && previous.revision <= (header.revision ?? 0);
     if (previous && isSameStore && this.#hasImported) return previous;
 
     const { position, histories } = await this.#scan();
@@ -192,7 +195,10 @@ export class PlainKeyKeeper implements PlainKeys {
       await table.sync();
       await this.#warnReaders([...due.keys()]);
       const damaged = [...due].filter(([name, keyRevision]) => needsRepair(table, name, keyRevision));
-      await repairCopies(this.#parts, damaged.map(([name]) => name));
+      await repairCopies(
+        this.#parts,
+        damaged.map(([name]) => name),
+      );
     } catch (error) {
       this.#suspects = new Map([...due, ...this.#suspects]);
       throw error;

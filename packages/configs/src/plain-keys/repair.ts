@@ -29,6 +29,7 @@ export function repairCopies(parts: StoreParts, names: readonly string[]): Promi
 
     const reason = `its key was ${value ? 'written' : 'deleted'} directly, which is undone: ${describeCopy(name)}`;
     findings.add(key, await findings.read(key), { state: 'refused', reason, repeats });
-    if (!repeats) store.session.warn({ config: name, revision, reason }, "a write of a configuration's key is undone");
+    if (!repeats)
+      store.session.warn({ config: name, revision, reason }, "a write of a configuration's key is undone");
   });
 }

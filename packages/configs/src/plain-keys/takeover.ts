@@ -38,7 +38,9 @@ export async function draftTakeover(parts: StoreParts, draft: Draft, done: Reado
   const { table } = parts;
   const texts = mapDefaultTexts(draft);
   const isAdopted = (name: string) => ifExists(table.getHead(toDefaultLayer(name))?.current) !== undefined;
-  const names = listNewNames(parts, draft).filter((name) => !done.has(name) && (texts.get(name) || isAdopted(name)));
+  const names = listNewNames(parts, draft).filter(
+    (name) => !done.has(name) && (texts.get(name) || isAdopted(name)),
+  );
 
   const examined = await examineKeys(parts, names, async (findings, key) => {
     const { name, revision, value } = key;

@@ -157,9 +157,11 @@ export class LiveRecords {
 
     const layers = Array.isArray(stored?.record.layers) ? stored.record.layers : undefined;
     // No layer has the empty state, so the readers of these are told.
-    for (const version of layers ?? this.dryRuns.get(id)?.layers ?? []) this.#touched.layers.set(toLayerKey(version), '');
+    for (const version of layers ?? this.dryRuns.get(id)?.layers ?? [])
+      this.#touched.layers.set(toLayerKey(version), '');
 
-    if (stored && layers) this.dryRuns.set(id, { id, layers, progress: DRY_RUN_PROGRESS, order: stored.revision });
+    if (stored && layers)
+      this.dryRuns.set(id, { id, layers, progress: DRY_RUN_PROGRESS, order: stored.revision });
     else this.dryRuns.delete(id);
   }
 
@@ -244,7 +246,8 @@ export class LiveRecords {
 const getLastPromoted = (layer: Layer | undefined) => layer?.promoted ?? layer?.head?.current;
 
 /** A version that was only adopted comes into use when its layer is first published, which 1.0.0-rc.3 may also do by a refused change. */
-const identifyState = (layer: Layer | undefined) => `${getLastPromoted(layer)?.version} ${layer?.head?.hasCopies}`;
+const identifyState = (layer: Layer | undefined) =>
+  `${getLastPromoted(layer)?.version} ${layer?.head?.hasCopies}`;
 
 function splitLayerKey(key: string): [scope: string, name: string] {
   const at = key.indexOf('/');

@@ -70,7 +70,9 @@ export class ConfigQueries {
 
     // The permission may have been revoked before a change that came after the check.
     if (!areSame(value.layers, guessed)) await access.checkValue(selection, value.layers, call);
-    await this.#plainKeys.refuseToRead(selection.names.filter((name) => !value.layers.some((layer) => layer.name === name)));
+    await this.#plainKeys.refuseToRead(
+      selection.names.filter((name) => !value.layers.some((layer) => layer.name === name)),
+    );
     return { header, value };
   }
 

@@ -8,13 +8,21 @@ const BINARY_BYTES_MAX = 900 * 1024;
 /** The text of a binary version is its value, so that it is stored once. */
 export function toBinaryContent(bytes: Uint8Array) {
   const json = encodeBinaryValue(bytes);
-  return { format: 'binary', source: json, json, hash: hashValue(json), sourceHash: hashSource('binary', json) } as const;
+  return {
+    format: 'binary',
+    source: json,
+    json,
+    hash: hashValue(json),
+    sourceHash: hashSource('binary', json),
+  } as const;
 }
 
 /** Works like `toBinaryContent` for a client's file, and throws a `ConfigMistake`. */
 export function parseBinary(bytes: Uint8Array) {
   if (bytes.length === 0) throw new ConfigMistake('the file is empty');
   if (bytes.length > BINARY_BYTES_MAX)
-    throw new ConfigMistake(`a binary configuration may have ${BINARY_BYTES_MAX} bytes, and this one has ${bytes.length}`);
+    throw new ConfigMistake(
+      `a binary configuration may have ${BINARY_BYTES_MAX} bytes, and this one has ${bytes.length}`,
+    );
   return toBinaryContent(bytes);
 }

@@ -9,7 +9,8 @@ export function readStoredValue(bytes: Uint8Array) {
   if (isBinary(bytes)) return toBinaryContent(bytes);
 
   const source = decodeVerbatim(bytes);
-  const value = orElse(() => checkPlainJson(source), undefined) ?? orElse(() => dropRepeatedNames(source), undefined);
+  const value =
+    orElse(() => checkPlainJson(source), undefined) ?? orElse(() => dropRepeatedNames(source), undefined);
 
   const format: ConfigFormat = value === undefined ? 'text' : 'json';
   const json = value ?? JSON.stringify(source);

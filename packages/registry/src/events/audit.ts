@@ -129,8 +129,7 @@ function findAudited(
   call: CallOptions,
   [first]: readonly Compare[] = [],
 ): Audited | undefined {
-  if (call.internal || !startsWith(target.key, REGISTRY))
-    return undefined;
+  if (call.internal || !startsWith(target.key, REGISTRY)) return undefined;
   const key = abridgeKey(target.key);
   if (key.endsWith(OVERRIDE_SUFFIX) && !instanceOfKey(key)) return { action: ACTIONS.override, key };
   const { kind } = parseRoutingKey(key) ?? {};

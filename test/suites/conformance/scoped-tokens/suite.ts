@@ -76,7 +76,10 @@ async function publish(store: string, name: string, values: readonly string[]): 
     if ((await fetch(`${store}/v1/configs/${name}`, { method: 'PUT', headers, body: text })).ok) continue;
 
     await post(store, '/v3/kv/put', { key: base64(`config/${name}`), value: base64(text) });
-    await post(store, '/v3/kv/put', { key: base64(`config/${name}@${at + 1}`), value: base64(JSON.stringify({ text })) });
+    await post(store, '/v3/kv/put', {
+      key: base64(`config/${name}@${at + 1}`),
+      value: base64(JSON.stringify({ text })),
+    });
   }
 }
 

@@ -16,7 +16,8 @@ const ORDERS = 'http://orders.muster/';
 
 const AT_ONCE = { now: true, force: true, wait: 'offer' } as const;
 
-const setRate = (muster: Client, text: string) => send(muster, configs.set({ name: 'rate' }, { text }, AT_ONCE));
+const setRate = (muster: Client, text: string) =>
+  send(muster, configs.set({ name: 'rate' }, { text }, AT_ONCE));
 
 /** Registers `a` and `b`, and lets an earlier run of the caller save them. */
 async function saved(t: TestContext) {

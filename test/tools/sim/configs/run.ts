@@ -237,7 +237,8 @@ class Run {
       const { value } = await configs.read({ names: [name], ns }, {});
       const [kv] = (await this.#cluster.store.model.range({ key: utf8(`config/${name}`) })).kvs;
       const copy = kv && utf8Text(kv.value);
-      if (copy !== value.json) this.#world.fail('copy', `config/${name} holds ${copy}, and not ${value.json}`);
+      if (copy !== value.json)
+        this.#world.fail('copy', `config/${name} holds ${copy}, and not ${value.json}`);
     }
   }
 

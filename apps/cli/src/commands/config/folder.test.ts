@@ -40,13 +40,24 @@ test('a path gives the namespace, the name and the format, and the text stays as
 
 test('hidden files, backups and READMEs are left out, and a hidden .env is named', async (t) => {
   const litter = ['.env', '.git/config.txt', '#a.yaml#', 'a.yaml~', 'a.yaml.ORIG', 'prod/Thumbs.db'];
-  const folder = makeFolder(t, Object.fromEntries([...litter, 'README', 'prod/README.md'].map((name) => [name, ''])));
+  const folder = makeFolder(
+    t,
+    Object.fromEntries([...litter, 'README', 'prod/README.md'].map((name) => [name, ''])),
+  );
 
   assert.deepEqual(await readConfigFolder(folder), { files: [], skipped: [join(folder, '.env')] });
 });
 
 test('any other file is a configuration, and keeps an extension that alone tells it from another', async (t) => {
-  const texts = ['Caddyfile', 'prompt.md', 'tls.crt', 'prod/tls.key', 'shop.md', 'shop.yaml', 'prod/shop.toml'];
+  const texts = [
+    'Caddyfile',
+    'prompt.md',
+    'tls.crt',
+    'prod/tls.key',
+    'shop.md',
+    'shop.yaml',
+    'prod/shop.toml',
+  ];
   const folder = makeFolder(t, {
     ...Object.fromEntries(texts.map((name) => [name, 'text'])),
     'trust.p12': Uint8Array.of(0x30, 0x82, 0xff),
@@ -64,8 +75,15 @@ test('any other file is a configuration, and keeps an extension that alone tells
     'default tls.crt text',
     'default trust binary',
   ]);
-  const { files } = await readConfigFolder(folder, 'default', (path, isFolder) => isFolder || path[0] === 'tls.crt');
-  assert.deepEqual(files.map(({ name }) => name), ['tls.crt']);
+  const { files } = await readConfigFolder(
+    folder,
+    'default',
+    (path, isFolder) => isFolder || path[0] === 'tls.crt',
+  );
+  assert.deepEqual(
+    files.map(({ name }) => name),
+    ['tls.crt'],
+  );
 });
 
 test('a mounted ConfigMap has each file once', async (t) => {

@@ -93,7 +93,9 @@ const refuseSize = (folder: string) =>
 async function readContent(file: string): Promise<Pick<FolderFile, 'format' | 'text' | 'textBase64'>> {
   const bytes = await readFile(file);
   const format = getFormatOfContent(file, bytes);
-  return format === 'binary' ? { format, textBase64: toBase64(bytes) } : { format, text: decodeVerbatim(bytes) };
+  return format === 'binary'
+    ? { format, textBase64: toBase64(bytes) }
+    : { format, text: decodeVerbatim(bytes) };
 }
 
 /** Anything in the folder that is no folder. */
@@ -133,8 +135,10 @@ async function collectPaths(walk: Walk, path: readonly string[], parents: readon
 
     const file = join(folder, name);
     const entry = await stat(file).catch(() => undefined);
-    if (!entry?.isDirectory()) walk.entries.push({ path: [...path, name], file, bytes: entry?.isFile() ? entry.size : undefined });
-    else if (walk.includes([...path, name], true)) await collectPaths(walk, [...path, name], [...parents, real]);
+    if (!entry?.isDirectory())
+      walk.entries.push({ path: [...path, name], file, bytes: entry?.isFile() ? entry.size : undefined });
+    else if (walk.includes([...path, name], true))
+      await collectPaths(walk, [...path, name], [...parents, real]);
   }
 }
 
@@ -144,12 +148,16 @@ async function collectPaths(walk: Walk, path: readonly string[], parents: readon
  */
 function nameEntries(entries: readonly Entry[]): Entry[] {
   const toStem = ({ path }: Entry) => [...path.slice(0, -1), parse(path.at(-1) as string).name];
-  const toName = (entry: Entry) => toStem(entry).slice(entry.path.length > 1 ? 1 : 0).join('/');
+  const toName = (entry: Entry) =>
+    toStem(entry)
+      .slice(entry.path.length > 1 ? 1 : 0)
+      .join('/');
   const namesakes = groupBy(entries, toName);
 
   return entries.map((entry) => {
     const differs = ({ file }: Entry) => extname(file).toLowerCase() !== extname(entry.file).toLowerCase();
-    const keepsExtension = getFormatOfFile(entry.file) === 'text' && namesakes.get(toName(entry))?.some(differs);
+    const keepsExtension =
+      getFormatOfFile(entry.file) === 'text' && namesakes.get(toName(entry))?.some(differs);
     return keepsExtension ? entry : { ...entry, path: toStem(entry) };
   });
 }

@@ -93,9 +93,14 @@ function summarize(layer: Layer, rollout: ConfigRollout | undefined, list: Confi
 }
 
 /** Only a write of the key is refused without a change. */
-function describeUndoneWrite(newest: ConfigVersion | undefined, rollout: ConfigRollout | undefined): string[] {
+function describeUndoneWrite(
+  newest: ConfigVersion | undefined,
+  rollout: ConfigRollout | undefined,
+): string[] {
   const isOfChange = rollout?.layers.some(({ version }) => version === newest?.version);
-  return newest?.state === 'refused' && !isOfChange ? [`Warning: version ${newest.version} is refused: ${newest.reason}`] : [];
+  return newest?.state === 'refused' && !isOfChange
+    ? [`Warning: version ${newest.version} is refused: ${newest.reason}`]
+    : [];
 }
 
 function describeLatest({ name, ns, lane }: Layer, rollout: ConfigRollout): string {

@@ -66,7 +66,11 @@ export const checkConfigs: Check = async (survey) => {
   try {
     const registry = await survey.call.connectRegistry();
     const summaries = await listConfigs(registry, { all: true });
-    return [...(await checkReaders(registry, summaries)), ...(await checkRoles(survey, client, summaries)), ...(await checkPlainKeys(survey, client, summaries))];
+    return [
+      ...(await checkReaders(registry, summaries)),
+      ...(await checkRoles(survey, client, summaries)),
+      ...(await checkPlainKeys(survey, client, summaries)),
+    ];
   } catch (error) {
     return [{ reason: `The configurations cannot be read: ${errorText(error)}.` }];
   }

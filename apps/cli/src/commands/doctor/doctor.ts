@@ -76,7 +76,9 @@ function buildReport({ members }: Survey, results: readonly Result[]): View {
   const findings = all.filter((remark) => 'problem' in remark);
   const skipped = all.filter((remark) => 'reason' in remark);
   const notes = all.filter((remark) => 'note' in remark);
-  const passed = results.filter(({ remarks }) => remarks.every((remark) => 'note' in remark)).map(({ check }) => check);
+  const passed = results
+    .filter(({ remarks }) => remarks.every((remark) => 'note' in remark))
+    .map(({ check }) => check);
   const formatLine = (state: string, check: string, text = '') =>
     `${`${state.padEnd(13)}${check.padEnd(14)}${printable(text)}`.trimEnd()}\n`;
   return {

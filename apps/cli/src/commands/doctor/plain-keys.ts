@@ -30,7 +30,8 @@ export async function checkPlainKeys(
   summaries: readonly ConfigSummary[],
 ): Promise<Remark[]> {
   async function* readKeys(prefix: string) {
-    for await (const { kvs } of scan(api, { span: toSpan(prefix) }, SCAN_LIMITS, options(call.signal))) yield* kvs;
+    for await (const { kvs } of scan(api, { span: toSpan(prefix) }, SCAN_LIMITS, options(call.signal)))
+      yield* kvs;
   }
   return [...(await checkAdopted(readKeys, summaries)), ...(await noteJsonKeys(readKeys, summaries))];
 }
@@ -41,12 +42,14 @@ async function checkAdopted(readKeys: ReadKeys, summaries: readonly ConfigSummar
   if (suspects.length === 0) return [];
 
   const adopted = await permitted(listAdopted(readKeys));
-  if (!adopted) return [{ reason: 'Only an administrator can check that all configurations were published.' }];
+  if (!adopted)
+    return [{ reason: 'Only an administrator can check that all configurations were published.' }];
 
   const names = suspects.map(({ name }) => name).filter((name) => adopted.has(name));
   if (names[0] === undefined) return [];
 
-  const consequence = 'so later servers than 1.0.0-rc.3 keep them as plain keys, which muster.config and --config refuse';
+  const consequence =
+    'so later servers than 1.0.0-rc.3 keep them as plain keys, which muster.config and --config refuse';
   return [
     {
       problem: `These names were only ever written directly, ${consequence}: ${names.join(', ')}.`,
@@ -66,7 +69,8 @@ async function listAdopted(readKeys: ReadKeys): Promise<Set<string>> {
 
 /** Other programs use `config/` as they would any prefix, so these keys are no finding. */
 async function noteJsonKeys(readKeys: ReadKeys, summaries: readonly ConfigSummary[]): Promise<Remark[]> {
-  const hasCopy = ({ layers }: ConfigSummary) => layers.some(({ ns, lane }) => ns === DEFAULT_NAMESPACE && !lane);
+  const hasCopy = ({ layers }: ConfigSummary) =>
+    layers.some(({ ns, lane }) => ns === DEFAULT_NAMESPACE && !lane);
   const copies = new Set(summaries.filter(hasCopy).map(({ name }) => name));
   const names: string[] = [];
   let seen = 0;
@@ -77,10 +81,13 @@ async function noteJsonKeys(readKeys: ReadKeys, summaries: readonly ConfigSummar
       break;
     }
     const name = utf8Text(key).slice(CONFIG_PREFIX.length);
-    if (isConfigName(name) && !copies.has(name) && JSON_START.test(utf8Text(value.subarray(0, 100)))) names.push(name);
+    if (isConfigName(name) && !copies.has(name) && JSON_START.test(utf8Text(value.subarray(0, 100))))
+      names.push(name);
   }
   if (names[0] === undefined) return [];
 
   const found = `These names are plain keys under ${CONFIG_PREFIX} with JSON, and no configurations: ${names.join(', ')}${more}`;
-  return [{ note: `${found}. If a program reads ${names[0]} as a configuration, ${describePublishing(names[0])}` }];
+  return [
+    { note: `${found}. If a program reads ${names[0]} as a configuration, ${describePublishing(names[0])}` },
+  ];
 }

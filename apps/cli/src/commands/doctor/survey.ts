@@ -15,7 +15,10 @@ import { type Probe, probePort } from './probe.ts';
 type DoctorCall = Call<typeof DOCTOR_FLAGS>;
 
 /** A finding, the reason why something was not checked, or a note on what may be intended. A check that has only notes has passed. */
-export type Remark = { readonly problem: string; readonly remedy: string } | { readonly reason: string } | { readonly note: string };
+export type Remark =
+  | { readonly problem: string; readonly remedy: string }
+  | { readonly reason: string }
+  | { readonly note: string };
 export type Check = (survey: Survey) => readonly Remark[] | Promise<readonly Remark[]>;
 
 /** What a client URL has answered. A call that has failed leaves its error. */

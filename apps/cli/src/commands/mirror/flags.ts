@@ -13,6 +13,8 @@ export const MIRROR_FLAGS = {
   'max-txn-ops': int('Maximum number of operations permitted in a transaction during syncing updates', 128),
   'no-dest-prefix': bool('mirror key-values to the root of the destination cluster'),
   prefix: string('Key-value prefix to mirror'),
-  'skip-config-layers': bool('Go on although configurations are not copied, apart from their keys under config/'),
+  'skip-config-layers': bool(
+    'Go on although configurations are not copied, apart from their keys under config/',
+  ),
   rev: int('Specify the kv revision to start to mirror'),
 };

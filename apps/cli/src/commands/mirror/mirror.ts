@@ -142,7 +142,10 @@ async function follow(mirror: Mirror, prefix: string, startRevision: number): Pr
       const events = keepLastPerKey(committed).filter(({ kv }) => isCopied(mirror.rename(kv.key)));
       for (let i = 0; i < events.length; i += mirror.opsMax) {
         const part = events.slice(i, i + mirror.opsMax);
-        await write(mirror, part.map((event) => toOperation(event, mirror.rename(event.kv.key))));
+        await write(
+          mirror,
+          part.map((event) => toOperation(event, mirror.rename(event.kv.key))),
+        );
       }
     }
   }
