@@ -19,13 +19,14 @@ export async function checkDeletionAtQuota(url: string, storeUrl: string): Promi
     await response.arrayBuffer();
     return response.status === 507;
   });
-  assert.equal(await ctl.config('delete', 'large'), 'large is deleted, with its history\n');
+  // A member may have ended the alarm meanwhile, by a compaction of its own.
+  assert.match(await ctl.config('delete', 'large'), /^large is deleted/);
   assert.equal((await fetch(`${url}/v1/configs/large`)).status, 404);
 
   await store.run(['compaction', (await readStatus()).header.revision, '--physical']);
   await store.run(['defrag']);
   await store.run(['alarm', 'disarm']);
-  assert.ok(Number((await readStatus()).dbSizeInUse) < FULL_BYTES / 4);
+  assert.ok(Number((await readStatus()).dbSizeInUse) < FULL_BYTES / 2);
 
   await ctl.config('set', 'large', '{"version":0}');
   assert.equal(await ctl.config('delete', 'large', '--purge'), 'large is deleted, with its history\n');

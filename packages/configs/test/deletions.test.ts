@@ -53,6 +53,17 @@ test('a deletion keeps the history, and a purge drops it afterwards', async () =
   });
 });
 
+test('a deletion frees a large history, and a rollback still brings the layer back', async () => {
+  const server = await startAlone();
+  const write = (letter: string) => JSON.stringify(letter.repeat(400_000));
+  for (const letter of 'abcd') await server.set('orders', write(letter));
+  await remove(server, 'orders');
+  assert.deepEqual(await listNumbers(server), [5, 4, 3]);
+
+  await server.wait(server.configs.rollback(toId('orders'), undefined, DONE, OWN));
+  assert.equal(await server.get('orders'), write('d'));
+});
+
 test('a purge deletes a layer with its history, and its numbers go on', async () => {
   const server = await startWithVersions();
   await remove(server, 'orders', { purge: true, dryRun: true });

@@ -6,6 +6,6 @@ import { TASKS } from '../src/worker/tasks.ts';
 export const inlineWorker: ConfigWorker = {
   async run(_requester, task, ...args) {
     const answered = await answer(TASKS, structuredClone({ task, args }));
-    return unwrap(structuredClone(answered));
+    return unwrap<never>(structuredClone(answered));
   },
 };

@@ -24,7 +24,7 @@ import type { ConfigTable } from './table.ts';
 import type { Text, Texts } from './texts.ts';
 
 /** The bounds of a layer's history. The current version and the target of a rollback stay in any case. */
-export const HISTORY = { versions: 100, bytes: 16 * 1024 * 1024 };
+export const HISTORY = { versions: 100, bytes: 16 * 1024 * 1024, bytesOnceDeleted: 1024 * 1024 };
 /** This many layers are planned at a time, and this many keys that may be large are read in one call. */
 const LAYERS = { planned: 120, read: 30 };
 const WHITE_SPACE = utf8(' \t\r\n');
@@ -121,9 +121,13 @@ export function holdsText(value: Uint8Array, { source, json }: Text): boolean {
 
 const sumBytes = (versions: readonly Version[]) => versions.reduce((sum, { bytes = 0 }) => sum + bytes, 0);
 
-function mayOutgrow({ kept, current }: Head, ended: readonly Version[]): boolean {
-  const isLarge =
-    kept.count + ended.length > HISTORY.versions || kept.bytes + sumBytes(ended) > HISTORY.bytes;
+const getBytesMax = (current: Version | undefined) =>
+  current?.deleted ? HISTORY.bytesOnceDeleted : HISTORY.bytes;
+
+function mayOutgrow(head: Head, ended: readonly Version[]): boolean {
+  const { kept, current } = head;
+  const bytesMax = getBytesMax(findCurrent(head, ended));
+  const isLarge = kept.count + ended.length > HISTORY.versions || kept.bytes + sumBytes(ended) > bytesMax;
   return isLarge || [current, ...ended].some((version) => version?.secret ?? version?.purges);
 }
 
@@ -178,7 +182,7 @@ function findSurplus(all: readonly Version[], current: Version | undefined): Ver
   let count = all.length - surplus.length;
   let bytes = sumBytes(all) - sumBytes(surplus);
   for (const version of all.slice(0, -1)) {
-    if (count <= HISTORY.versions && bytes <= HISTORY.bytes) break;
+    if (count <= HISTORY.versions && bytes <= getBytesMax(current)) break;
     if (isCurrent(version) || version.version === current?.fallback || surplus.includes(version)) continue;
     surplus.push(version);
     count--;

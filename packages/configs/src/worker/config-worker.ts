@@ -38,7 +38,7 @@ export function createConfigWorker(clock: Clock): ConfigWorker {
     const name = requester.readersOf;
     return merges.run({ address: name, connection: name }, () => readers.ask(question));
   };
-  return { run: async (requester, task, ...args) => unwrap(await ask(requester, { task, args })) };
+  return { run: async (requester, task, ...args) => unwrap<never>(await ask(requester, { task, args })) };
 }
 
 /** In a small container, V8 has given the main thread a heap that fits into it. */

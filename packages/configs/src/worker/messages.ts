@@ -25,8 +25,8 @@ export async function answer(tasks: Tasks, { task, args }: Question): Promise<An
 }
 
 /** Returns what the task has returned, or throws what it has thrown. */
-export function unwrap<Result>(answered: Answer): Awaited<Result> {
-  if ('result' in answered) return answered.result as Awaited<Result>;
+export function unwrap<Result>(answered: Answer): Result {
+  if ('result' in answered) return answered.result as Result;
   if ('refusal' in answered) throw new KvError(answered.refusal.code, answered.refusal);
   throw 'mistake' in answered ? Object.assign(new ConfigMistake(''), answered.mistake) : answered.error;
 }

@@ -169,8 +169,8 @@ export function DeleteLayer(props: WriteProps) {
       onClose={onClose}
     >
       <p>
-        Readers check the value that is left without this layer, as for any change. Its versions stay, unless
-        you purge them or the store is full.
+        Readers check the value that is left without this layer, as for any change. Its latest versions stay,
+        unless you purge them or the store is full.
       </p>
       {conflict}
       {noteFields}
