@@ -1952,6 +1952,7 @@ paths:
             # Some generators decode every response as the first type, and only this one fits both values and texts.
             text/plain: { schema: { type: string } }
             application/json: { schema: {} }
+            application/jsonc: { schema: { type: string } }
             application/yaml: { schema: { type: string } }
             application/toml: { schema: { type: string } }
             text/x-java-properties: { schema: { type: string } }
@@ -2425,8 +2426,8 @@ paths:
           schema: { $ref: "#/components/schemas/LaneName" }
         - name: format
           in: query
-          description: With `config`, the format of the file that the client writes. A value of one layer in this format comes as a string with that layer's text.
-          schema: { type: string, enum: [yaml, toml, properties, env] }
+          description: With `config`, the format of the file that the client writes. The value comes as a string with that file's content. With `variables`, it is a list of objects with `name`, `value` and `path`.
+          schema: { type: string, enum: [yaml, toml, properties, env, variables] }
         - name: cluster
           in: query
           description: Alone, `true` selects the members and the leader. With `service` it is the filter of a lookup.

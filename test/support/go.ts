@@ -32,6 +32,7 @@ const PROGRAMS = {
   'grpc-interop-server-1.83.2':
     'test/tools/foreign/xds-client/build.sh 1.83.2 "$1" google.golang.org/grpc/interop/server',
   'shop-orders': 'go build -C apps/examples/polyglot-shop/orders -buildvcs=false -o "$1" .',
+  'config-readers': 'go build -C test/tools/foreign/config-readers -buildvcs=false -o "$1" .',
   'traced-service': 'go build -C test/tools/foreign/tracers -buildvcs=false -o "$1" .',
   h2spec:
     'GOBIN="$1.bin" go install github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible && mv "$1.bin/h2spec" "$1" && rmdir "$1.bin"',
@@ -53,6 +54,7 @@ const SOURCES: Partial<Record<Name, readonly string[]>> = {
   'proxy-caller': ['test/tools/foreign/proxy-clients/main.go'],
   'proxy-server': ['test/tools/foreign/proxy-servers/main.go'],
   'shop-orders': ['main.go', 'go.mod', 'go.sum'].map((file) => `apps/examples/polyglot-shop/orders/${file}`),
+  'config-readers': ['main.go', 'go.mod'].map((file) => `test/tools/foreign/config-readers/${file}`),
   'metered-shop': ['main.go', 'go.mod'].map((file) => `test/tools/foreign/metrics/${file}`),
   'traced-service': ['main.go', 'go.mod'].map((file) => `test/tools/foreign/tracers/${file}`),
 };

@@ -78,7 +78,7 @@ const HTTP2_SERVERS = new Project('test/tools/foreign/http2-servers', 'java-http
 
 /** Returns the command that runs a program. If it is not built, this warns and returns `undefined`, or throws in CI. */
 export function javaProgram(
-  name: 'ConsulWatcher' | 'Payments' | 'ProxyCaller' | 'XdsCaller',
+  name: 'ConsulWatcher' | 'Payments' | 'ProxyCaller' | 'ReadSettings' | 'XdsCaller',
 ): string[] | undefined {
   const project = name === 'Payments' ? PAYMENTS : CLIENTS;
   return project.isBuilt ? ['java', ...QUICK_START, '-cp', project.classPath, name] : missing(name);

@@ -1,6 +1,6 @@
 import { onAbort } from '@muster/base';
 import type { ConfigLayer, ConfigRollout, ConfigRolloutPatch } from '@muster/contract';
-import { unless } from '@muster/contract';
+import { dropByteOrderMark, KvError, unless } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { type Registry, Session } from '@muster/registry';
 import { Harm } from './harm/harm.ts';
@@ -36,6 +36,7 @@ import { ConfigQueries, type ListQuery } from './store/queries.ts';
 import { ConfigTable } from './store/table.ts';
 import { Texts } from './store/texts.ts';
 import { ConfigWriter } from './store/writer.ts';
+import { hasDocuments, SEVERAL_DOCUMENTS } from './values/index.ts';
 import type { ConfigWorker } from './worker/config-worker.ts';
 
 /** The options of a write, which begins a change. */
@@ -171,14 +172,17 @@ export class Configs {
 
   /** Resolves with the value of one layer alone, by default in its current version. Rejects with NOT_FOUND. */
   async readVersion(id: LayerId, number: number | undefined, call: CallOptions) {
-    const { version, json } = await this.#queries.readVersion(id, number, call);
+    const { version, source, json } = await this.#queries.readVersion(id, number, call);
+    if (hasDocuments({ format: version.format ?? 'json', source, json }))
+      throw new KvError('INVALID_CONFIG', { detail: `${id.name}: ${SEVERAL_DOCUMENTS}` });
     return { version: requireValid(version), json };
   }
 
   /** Resolves with a layer's text as it was written, by default in its current version. Rejects with NOT_FOUND. */
   async readSource(id: LayerId, number: number | undefined, call: CallOptions) {
-    const { version, source } = await this.#queries.readVersion(id, number, call);
-    return { version, text: source };
+    const { version, source, json } = await this.#queries.readVersion(id, number, call);
+    const isJsonc = version.format === 'json' && json !== dropByteOrderMark(source);
+    return { version, text: source, isJsonc };
   }
 
   /** Lists a layer's history, the newest version first. Rejects with NOT_FOUND. */

@@ -1,6 +1,6 @@
 export { type ChangeOptions, Configs } from './configs.ts';
 export { guardCopies } from './plain-keys/write-guard.ts';
-export { createVersionTag, namesValue, namesVersion } from './readers/etags.ts';
+export { createVersionTag, namesVersion } from './readers/etags.ts';
 export type { Follower, FollowRequest } from './readers/follower.ts';
 export type { Departure, Instruction } from './readers/subscription.ts';
 export { TRIAL_LEASE_MS } from './readers/trial-leases.ts';

@@ -132,8 +132,8 @@ export type ConfigSelection = {
   readonly names: readonly string[];
   readonly ns?: string;
   readonly lane?: string;
-  /** The format of the file that the client writes. A value that depends on its layers' spelling then comes as a string with the file's content. */
-  readonly format?: 'yaml' | 'toml' | 'properties' | 'env';
+  /** With a file's format, the value comes as a string with that file's content. With `variables`, it is a list of `name`, `value` and `path`. */
+  readonly format?: 'yaml' | 'toml' | 'properties' | 'env' | 'variables';
   /** The tag of the value that the client uses, also one from its cache. */
   readonly tag?: string;
   /** The client takes part in changes, and answers. Without this it gets only promoted values. */

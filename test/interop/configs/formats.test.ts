@@ -1,18 +1,33 @@
-/** Generated files must mean the same to Muster as to the readers of Java and Python. */
+/** Generated files and layers must mean the same to Muster as to the parsers of Java, Python, Go and the shell. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
-import { ConfigMistake, parseConfig, writeConfig } from '../../../packages/configs/src/values/index.ts';
+import {
+  ConfigMistake,
+  deliver,
+  parseConfig,
+  writeConfig,
+} from '../../../packages/configs/src/values/index.ts';
+import {
+  checkEnvPromise,
+  checkPromise,
+  type Parser,
+  readWithShell,
+  toLayer,
+} from '../../../packages/configs/test/promise.ts';
 import { awkwardObject, awkwardStrings } from '../../../packages/configs/test/values.ts';
-import { parseAnyNames } from '../../../packages/contract/src/index.ts';
+import { getFormatOfFile, parseAnyNames } from '../../../packages/contract/src/index.ts';
+import { temporaryDirectory } from '../../support/at-exit.ts';
 import { fc } from '../../support/fast-check.ts';
+import { goProgram } from '../../support/go.ts';
 import { javaProgram } from '../../support/java.ts';
 import { pythonProgram } from '../../support/python.ts';
 
-const java = javaProgram('ProxyCaller')?.[0];
+const [java, ...javaArgs] = javaProgram('ReadSettings') ?? [];
+const goYaml = goProgram('config-readers');
 const python = pythonProgram('python');
-const READ_PROPERTIES = fileURLToPath(new URL('ReadProperties.java', import.meta.url));
 
 /** Runs a program that prints a line of JSON for each file. */
 function readWith(program: string, args: readonly string[], files: readonly string[]): unknown[] {
@@ -27,6 +42,9 @@ function readWith(program: string, args: readonly string[], files: readonly stri
   assert.equal(values.length, files.length);
   return values.map((line) => parseAnyNames(line));
 }
+
+const readWithJava = (kind: string, files: readonly string[]) =>
+  readWith(java as string, [...javaArgs, kind], files);
 
 test('Muster reads .properties as Java does', { skip: !java }, async () => {
   const pieces = [
@@ -45,10 +63,10 @@ test('Muster reads .properties as Java does', { skip: !java }, async () => {
   });
   // If the last line is only a backslash, Java adds a property with an empty name, unless CRLF follows. Muster never does.
   const files = drawn.filter((file) => !/(^|[\r\n])[ \t\f]*\\[\r\n]?$/.test(file));
-  const expected = readWith(java as string, [READ_PROPERTIES], files);
+  const expected = readWithJava('properties', files);
 
   for (const [i, file] of files.entries()) {
-    const json = await parseConfig('properties', file).catch((error) => {
+    const json = await parseConfig('properties', `# may be empty\n${file}`).catch((error) => {
       assert.ok(error instanceof ConfigMistake);
       return 'null';
     });
@@ -60,7 +78,7 @@ test('Java reads the .properties that Muster writes', { skip: !java }, async () 
   const values = (await fc.sample(awkwardStrings, { numRuns: 2000 })).map((value) => JSON.stringify(value));
   const files = values.map((json) => writeConfig('properties', json));
   assert.deepEqual(
-    readWith(java as string, [READ_PROPERTIES], files),
+    readWithJava('properties', files),
     values.map((json) => parseAnyNames(json)),
   );
 });
@@ -82,3 +100,93 @@ for (const [format, reader] of [
     );
   });
 }
+
+/** `expression` reads the string `file`. With `describe`, any key or scalar becomes a string that tells its type too. */
+function readWithPython(expression: string, files: readonly string[]): unknown[] {
+  const script = [
+    'import dotenv, io, json, sys, tomllib, yaml',
+    'def describe(value):',
+    '  if isinstance(value, dict): return {repr(key): describe(member) for key, member in value.items()}',
+    '  return [describe(item) for item in value] if isinstance(value, list) else repr(value)',
+    `for file in sys.stdin.buffer.read().decode().split('\\x01'): print(json.dumps(${expression}))`,
+  ];
+  return readWith(python as string, ['-c', script.join('\n')], files);
+}
+
+const RUNS = 400;
+
+for (const [parser, format, program, parse] of [
+  ['PyYAML', 'yaml', python, (files) => readWithPython('describe(yaml.safe_load(file))', files)],
+  ['SnakeYAML', 'yaml', java, (files) => readWithJava('yaml', files)],
+  ['go-yaml', 'yaml', goYaml, (files) => readWith(goYaml as string, [], files)],
+  ['tomllib', 'toml', python, (files) => readWithPython('describe(tomllib.loads(file))', files)],
+  ["Java's Properties", 'properties', java, (files) => readWithJava('properties', files)],
+  [
+    'python-dotenv',
+    'env',
+    python,
+    (files) => readWithPython('dotenv.dotenv_values(stream=io.StringIO(file))', files),
+  ],
+  ['sh', 'env', 'sh', readWithShell],
+] as const satisfies readonly (readonly [string, string, unknown, Parser])[]) {
+  test(`for ${parser}, a layer changes only what it names`, { skip: !program }, () =>
+    format === 'env' ? checkEnvPromise(parse, RUNS) : checkPromise(format, parse, RUNS),
+  );
+}
+
+/** The later files win. */
+const SPRING_FILES = {
+  'application.yml': `# All services
+shop: { debug: off, mode: 0640, hosts: [a, b, c], db: h2 }
+motd: |
+  Hello
+---
+spring.config.activate.on-profile: docker
+shop:
+  db: \${DB_HOST:postgres}
+---
+spring:
+  config.activate.on-profile: cloud
+shop.hosts: [d, e]
+banner: |
+  open end`,
+  'orders.properties':
+    '# Orders\nshop.pool=5\n#---\nspring.config.activate.on-profile=docker\nshop.pool=20\n# end',
+  'reports.yml': '---\nspring:\n  config.activate.on-profile: cloud\nshop.db: warehouse\n',
+  'prod.properties': '# For prod\nshop.hosts[0]=prod\n',
+};
+
+test('Spring Boot gets the same from one delivered file as from the files, under each profile', {
+  skip: !java,
+}, async () => {
+  const folder = temporaryDirectory('spring');
+  const save = (name: string, text: string) => {
+    writeFileSync(join(folder, name), text);
+    return join(folder, name);
+  };
+
+  const locations: (readonly [files: string, delivered: string])[] = [];
+  for (const [target, ...names] of [
+    ['yaml', 'application.yml', 'orders.properties', 'reports.yml', 'prod.properties'],
+    ['yaml', 'application.yml', 'reports.yml'],
+    ['properties', 'orders.properties', 'reports.yml', 'prod.properties'],
+    ['properties', 'orders.properties', 'prod.properties'],
+  ] as const) {
+    const layers = await Promise.all(names.map((name) => toLayer(getFormatOfFile(name), SPRING_FILES[name])));
+    const delivered = save(`${locations.length}.${target}`, JSON.parse(await deliver(layers, target)));
+    locations.push([names.map((name) => save(name, SPRING_FILES[name])).join(), delivered]);
+  }
+
+  const starts = ['default', 'docker', 'cloud'].flatMap((profile) =>
+    locations
+      .flat()
+      .map((location) => `--spring.profiles.active=${profile}\n--spring.config.location=${location}`),
+  );
+  const seen = readWithJava('spring', starts) as Record<string, unknown>[];
+  for (let at = 0; at < seen.length; at += 2)
+    assert.deepEqual(seen[at + 1], seen[at] ?? 'no refusal', starts[at]);
+  assert.deepEqual(
+    [seen[1]?.['shop.debug'], seen[1]?.['shop.mode'], seen[1]?.['shop.hosts']],
+    ['false', '416', ['prod']],
+  );
+});

@@ -94,7 +94,7 @@ export class SdkConfigSubscription implements ConfigSubscription {
   #select(): ConfigSelection {
     const { reader } = this.#following;
     const { lane } = this.#spec.fields;
-    const format = findWrittenFormat(this.#entry);
+    const format = this.#entry.target === undefined ? 'variables' : findWrittenFormat(this.#entry);
     const instances = [{ service: this.#spec.name, id: this.#instanceId ?? '' }];
     return {
       names: [...this.#entry.source],

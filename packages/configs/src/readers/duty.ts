@@ -90,6 +90,7 @@ function assessProposal(
   state: ReaderState,
   proposal: Proposal,
 ): { readonly answer: NonNullable<ReaderFacts['proposed']>; readonly reason?: string | undefined } {
+  if (proposal.value.mistake !== undefined) return { answer: 'refused', reason: proposal.value.mistake };
   if (!isAlteredBy(proposal, view, state)) return { answer: 'same' };
   if (findTurn(view, state) !== proposal) return { answer: 'busy' };
 
@@ -98,7 +99,9 @@ function assessProposal(
 }
 
 const findTurn = (view: View, state: ReaderState) =>
-  view.proposals.find((proposal) => isAlteredBy(proposal, view, state));
+  view.proposals.find(
+    (proposal) => proposal.value.mistake === undefined && isAlteredBy(proposal, view, state),
+  );
 
 /** A reader that is ahead is concerned only by a change that ends that, even if the store's value stays the same. */
 function isAlteredBy({ value }: Proposal, { promoted }: View, { used }: ReaderState): boolean {

@@ -28,8 +28,3 @@ export function namesVersion(tag: string, id: LayerId, version: Version | undefi
   // A store that was wiped uses the same numbers again.
   return top.version === version.version && read.stamps.at(-1)?.atMs === toStamp(version).atMs;
 }
-
-/** Whether a tag names this value, in whichever versions. */
-export function namesValue(tag: string, selection: Selection, hash: string): boolean {
-  return parseTag(selection, tag)?.hash === hash;
-}

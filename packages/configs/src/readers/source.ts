@@ -28,6 +28,8 @@ export type MergedValue = {
   readonly isSecret: boolean;
   /** The keys that a client must be permitted to read, to get this value. */
   readonly guardedBy: readonly string[];
+  /** Why the selection would have no value after a change. The server then refuses that change for its readers. */
+  readonly mistake?: string;
 };
 
 /** A change that is offered or on trial, or a dry run. */

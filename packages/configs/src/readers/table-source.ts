@@ -48,13 +48,23 @@ export class TableSource implements ConfigSource {
 
   async merge(selection: Selection, changeId?: string): Promise<MergedValue> {
     const { table } = this.#parts;
-    const change = changeId === undefined ? undefined : (table.getChange(changeId) ?? table.records.dryRuns.get(changeId));
+    const change =
+      changeId === undefined ? undefined : (table.getChange(changeId) ?? table.records.dryRuns.get(changeId));
     const stamps = listLayers(selection).map((id) =>
       toStamp((change && findCandidate(change, id)) ?? table.getPromoted(id)),
     );
 
-    const value = await this.#mergeVersions(table.select(selection, change), selection);
-    return describeValue(selection, value, stamps);
+    const layers = table.select(selection, change);
+    try {
+      return describeValue(selection, await this.#mergeVersions(layers, selection), stamps);
+    } catch (error) {
+      const { code, detail = '' } = KvError.from(error);
+      if (!change || code !== 'INVALID_CONFIG') throw error;
+      return {
+        ...describeValue(selection, { json: undefined, hash: '', layers, secret: false }, stamps),
+        mistake: detail,
+      };
+    }
   }
 
   async #mergeVersions(versions: readonly Version[], { format }: Selection): Promise<Value> {
@@ -88,7 +98,9 @@ export class TableSource implements ConfigSource {
     const open = [...changes].filter(({ progress }) => isOpen(progress));
 
     // The newest dry run goes first, because an older one may be that of a server which has failed.
-    const dryRuns = [...table.records.dryRuns.values()].filter((run) => ids.some((id) => findCandidate(run, id)));
+    const dryRuns = [...table.records.dryRuns.values()].filter((run) =>
+      ids.some((id) => findCandidate(run, id)),
+    );
     return [...open.sort(compareTurns), ...dryRuns.sort((a, b) => b.order - a.order)];
   }
 

@@ -64,7 +64,11 @@ export class ConfigAccess {
   }
 
   /** Checks that the client may read the value that is merged from `layers`. The default layers count even if they do not exist. */
-  async checkValue(selection: Selection, layers: readonly Version[], call: CallOptions): Promise<ResponseHeader> {
+  async checkValue(
+    selection: Selection,
+    layers: readonly Version[],
+    call: CallOptions,
+  ): Promise<ResponseHeader> {
     const { names } = selection;
     const others = layers.filter((layer) => !isDefaultLayer(layer));
     const secrets = layers.filter(({ secret }) => secret);
@@ -73,8 +77,8 @@ export class ConfigAccess {
 
     const header = await this.#read([...probes, ...secrets.map(probeSecret)], call);
     if (secrets.length > 0) await this.#context.refuseScopedToken(call);
-    // With a format, the value may be a layer's source.
-    if (selection.format) await this.checkHistory(ids, call);
+    // A file has the comments of its layers.
+    if (selection.format && selection.format !== 'variables') await this.checkHistory(ids, call);
     return header;
   }
 

@@ -9,6 +9,7 @@ import { describeLayer, type LayerId, toLayerId, toLayerKey } from './layer-id.t
 import { cut } from './own-store.ts';
 import type { StoreParts } from './parts.ts';
 import { type Authorship, type Change, findFallback, type Version } from './records.ts';
+import { checkDraft } from './stacks.ts';
 import { measureText } from './texts.ts';
 import type { Draft } from './writer.ts';
 
@@ -152,7 +153,9 @@ export class Drafter {
     const replaces = replaced.length > 0 ? replaced.map((change) => change.id) : undefined;
     const proposal = { id, startedAt, by, for: actsFor, note, owner, replaces, layers };
     const contents = edits.flatMap(({ content }, at) => (content ? [[`${id}/${at}`, content] as const] : []));
-    return { proposal, texts: new Map(contents), progress, replaced };
+    const draft = { proposal, texts: new Map(contents), progress, replaced };
+    await checkDraft(this.#parts, draft, this.#intent.call);
+    return draft;
   }
 
   async #summarize(edit: Edit, charsMax: number): Promise<ConfigFields> {

@@ -1,4 +1,4 @@
-import { type ConfigFormat, type ConfigLayer, DEFAULT_NAMESPACE } from '@muster/contract';
+import { type ConfigLayer, type ConfigSelection, DEFAULT_NAMESPACE } from '@muster/contract';
 import { toLaneNamespace } from '@muster/services';
 
 /** Names what one namespace, or one of its lanes, lays over a configuration. */
@@ -9,8 +9,8 @@ export type Selection = {
   readonly names: readonly string[];
   readonly ns: string;
   readonly lane?: string | undefined;
-  /** The format of the file that the reader writes. Layers in that format keep their spelling. */
-  readonly format?: ConfigFormat | undefined;
+  /** The format of the file that the reader writes, or `variables`. Values then keep their spelling. */
+  readonly format?: ConfigSelection['format'];
 };
 
 /** Returns the namespace under which a layer is stored and permitted. */

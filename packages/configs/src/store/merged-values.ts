@@ -1,10 +1,11 @@
-import { type ConfigFormat, unless } from '@muster/contract';
+import { KvError, unless } from '@muster/contract';
+import { ConfigMistake, hasDocuments, type StackedLayer, type Target } from '../values/index.ts';
 import type { ConfigWorker } from '../worker/config-worker.ts';
-import type { Selection } from './layer-id.ts';
+import { describeLayer, type Selection } from './layer-id.ts';
 import type { Change, Version } from './records.ts';
 import { SizedCache } from './sized-cache.ts';
 import type { ConfigTable } from './table.ts';
-import { ENTRY_CHARS, type Text, type Texts } from './texts.ts';
+import { ENTRY_CHARS, type Texts } from './texts.ts';
 
 /** What a reader gets. The same versions give the same object while it is in use, so that its encodings can be kept in a `WeakMap`. */
 export type Value = {
@@ -25,7 +26,7 @@ export class MergedValues {
   readonly #table: ConfigTable;
   readonly #texts: Texts;
   readonly #worker: ConfigWorker;
-  readonly #cache = new SizedCache<Value>(CACHE_CHARS);
+  readonly #cache = new SizedCache<Value | KvError>(CACHE_CHARS);
   readonly #merging = new Map<string, Promise<Value>>();
 
   constructor(table: ConfigTable, texts: Texts, worker: ConfigWorker) {
@@ -46,16 +47,24 @@ export class MergedValues {
 
   /**
    * With a `format`, the value may be a string with a file's content, so that offers, trials and caches treat it like any text.
-   * Rejects with READ_OVERTAKEN if one of the versions has been dropped from its history.
+   * Rejects with READ_OVERTAKEN if one of the versions has been dropped from its history, and with INVALID_CONFIG if the layers
+   * cannot be had in this way.
    */
-  merge(layers: readonly Version[], format?: ConfigFormat): Value | Promise<Value> {
+  merge(layers: readonly Version[], format?: Target): Value | Promise<Value> {
     if (layers.length === 0) return NO_VALUE;
 
-    const key = [format, ...layers.map(({ textId }) => textId)].join();
+    // Only a reader knows which names lie on top of each other, so those are checked when it is asked about a change.
+    const hasSeveralNames = layers.some(({ name }) => name !== layers[0]?.name);
+    const unchecked = layers.filter(
+      ({ state, restores }) => hasSeveralNames && state !== 'promoted' && !restores,
+    );
+    const key = [format, ...[...layers, ...unchecked].map(({ textId }) => textId)].join();
     const known = this.#cache.get(key) ?? this.#merging.get(key);
-    if (known) return known;
+    if (known) return known instanceof KvError ? Promise.reject(known) : known;
 
-    const merging = this.#loadAndMerge(key, layers, format).finally(() => this.#merging.delete(key));
+    const merging = this.#loadAndMerge(key, layers, unchecked, format).finally(() =>
+      this.#merging.delete(key),
+    );
     this.#merging.set(key, merging);
     return merging;
   }
@@ -63,18 +72,35 @@ export class MergedValues {
   async #loadAndMerge(
     key: string,
     layers: readonly Version[],
-    format: ConfigFormat | undefined,
+    unchecked: readonly Version[],
+    format: Target | undefined,
   ): Promise<Value> {
-    const texts = await Promise.all(layers.map((version) => this.#texts.load(version)));
-    const spellings = texts.map((text, at) => ({ ...text, format: layers[at]?.format }));
-    const top = layers.at(-1) as Version;
-    const isAsStored = layers.length === 1 && format === undefined;
+    const load = async (version: Version): Promise<StackedLayer> => {
+      const { source, json } = await this.#texts.load(version);
+      const label = describeLayer(version);
+      return { format: version.format ?? 'json', source, json, label, isNew: unchecked.includes(version) };
+    };
+    const stack = await Promise.all(layers.map(load));
+    const [top, lowest] = [layers.at(-1) as Version, stack[0] as StackedLayer];
+
+    const isAsStored = layers.length === 1 && format === undefined && !hasDocuments(lowest);
     const { json, hash } = isAsStored
-      ? { json: (texts[0] as Text).json, hash: top.hash as string }
-      : await this.#worker.run({ readersOf: top.name }, 'merge', spellings, format);
+      ? { json: lowest.json, hash: top.hash as string }
+      : await this.#worker
+          .run({ readersOf: top.name }, 'merge', stack, format)
+          .catch((error) => this.#refuse(key, layers, error));
 
     const value = { json, hash, layers, secret: layers.some(({ secret }) => secret) };
     this.#cache.set(key, value, ENTRY_CHARS + json.length);
     return value;
+  }
+
+  #refuse(key: string, layers: readonly Version[], error: unknown): never {
+    if (!(error instanceof ConfigMistake)) throw error;
+
+    const detail = `${[...new Set(layers.map(({ name }) => name))].join(', ')}: ${error.message}`;
+    const refusal = new KvError('INVALID_CONFIG', { detail });
+    this.#cache.set(key, refusal, ENTRY_CHARS + detail.length);
+    throw refusal;
   }
 }

@@ -7,7 +7,12 @@ type Assignment = {
   readonly text: string | undefined;
   /** The line in which the assignment begins, counted from 1. */
   readonly line: number;
+  /** The offsets of the assignment, of its value with the quotes, and of the end of that. */
+  readonly place: { readonly start: number; readonly valueStart: number; readonly end: number };
 };
+
+/** Compose reads two things unlike shells and the dotenv libraries: `A= # why` has the value `# why`, and `A:B=1` sets `A`. */
+type Dialect = 'compose' | 'dotenv';
 
 /** Throws for a mistake. The `problem` quotes no value, because the file holds secrets. */
 type Fail = (line: number, problem: string) => never;
@@ -15,9 +20,15 @@ type Fail = (line: number, problem: string) => never;
 /** Gets each part of a value whose dollar signs are meant literally, for a caller that goes on to expand variables. */
 type Protect = (literal: string) => string;
 
-const BLANKS_AND_COMMENTS = /^(?:\s+|#[^\n]*)*/;
-const NAME = /^(?:export\s+)?([\p{L}\p{N}_.[\]-]+)[^\S\n]*(?:([=:])[^\S\n]*|\n|$)/u;
-const VALUE = /^(?:"[^"\\]*(?:\\.[^"\\]*)*"|'[^'\\]*(?:\\.[^'\\]*)*'|(?!["'])[^\n]*)/s;
+const BLANKS_AND_COMMENTS = /(?:\s+|#[^\n]*)*/y;
+const WORD = String.raw`[\p{L}\p{N}_.[\]-]+`;
+const toNamePattern = (name: string) =>
+  new RegExp(String.raw`(?:export\s+)?(${name})[^\S\n]*(?:([=:])|\n|$)`, 'uy');
+const NAMES = { compose: toNamePattern(WORD), dotenv: toNamePattern(`${WORD}(?:(?::${WORD})+(?==))?`) };
+const GAPS = { compose: /[^\S\n]*/y, dotenv: /[^\S\n]*(?![^\S\n]|#)/y };
+const QUOTED = /"[^"\\]*(?:\\.[^"\\]*)*"|'[^'\\]*(?:\\.[^'\\]*)*'/sy;
+const REST_OF_LINE = /(?!["'])[^\n]*/y;
+const REMARKS = { compose: / #.*/s, dotenv: /\s#.*/s };
 
 /** What the character after a backslash stands for between double quotes. */
 const ESCAPES: Readonly<Record<string, string>> = {
@@ -32,28 +43,39 @@ const ESCAPES: Readonly<Record<string, string>> = {
   '\\': '\\',
 };
 
-export function parseEnvFile(content: string, fail: Fail, protect: Protect): Assignment[] {
-  let rest = content;
+export function parseEnvFile(
+  content: string,
+  fail: Fail,
+  protect: Protect,
+  dialect: Dialect = 'compose',
+): Assignment[] {
+  let offset = 0;
   let currentLine = 1;
   const consume = (pattern: RegExp): readonly string[] => {
-    const match = pattern.exec(rest);
+    pattern.lastIndex = offset;
+    const match = pattern.exec(content);
     if (!match) return [];
-    rest = rest.slice(match[0].length);
+    offset += match[0].length;
     currentLine += match[0].split('\n').length - 1;
     return match;
   };
+  const consumeValue = (): string | undefined =>
+    consume(QUOTED)[0] ?? consume(REST_OF_LINE)[0]?.replace(REMARKS[dialect], '').trimEnd();
 
   const assignments: Assignment[] = [];
   consume(BLANKS_AND_COMMENTS);
-  while (rest !== '') {
-    const line = currentLine;
-    const [, name, separator] = consume(NAME);
+  while (offset < content.length) {
+    const [start, line] = [offset, currentLine];
+    const [, name, separator] = consume(NAMES[dialect]);
     if (name === undefined) fail(line, 'expected NAME=VALUE, with a name of letters, digits and _ . - [ ]');
 
-    const [written] = separator ? consume(VALUE) : [];
+    consume(GAPS[dialect]);
+    const valueStart = offset;
+    const written = separator && consumeValue();
     if (separator && written === undefined) fail(line, `${name}: expected a closing quote`);
 
-    assignments.push({ name, text: written && unquote(written, protect), line });
+    const place = { start, valueStart, end: valueStart + (written?.length ?? 0) };
+    assignments.push({ name, text: written && unquote(written, protect), line, place });
     consume(BLANKS_AND_COMMENTS);
   }
   return assignments;
@@ -64,7 +86,7 @@ function unquote(written: string, protect: Protect): string {
   if (written.startsWith("'")) return protect(inner.replaceAll("\\'", "'"));
   if (written.startsWith('"'))
     return inner.replace(/\\(0\d{0,3}|.)/g, (whole, code) => replaceEscape(whole, code, protect));
-  return written.replace(/ #.*/s, '').trimEnd();
+  return written;
 }
 
 function replaceEscape(whole: string, code: string, protect: Protect): string {
@@ -75,7 +97,7 @@ function replaceEscape(whole: string, code: string, protect: Protect): string {
 }
 
 /** Parses a file with `format: raw`, in which a value is the rest of its line as it stands. */
-export function parseRawEnvFile(content: string, fail: Fail, protect: Protect): Assignment[] {
+export function parseRawEnvFile(content: string, fail: Fail, protect: Protect): Omit<Assignment, 'place'>[] {
   return content.split('\n').flatMap((written, index) => {
     if (/^\s*(#|$)/.test(written)) return [];
 

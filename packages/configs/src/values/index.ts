@@ -1,4 +1,5 @@
 export { extendPath } from '@muster/contract';
+export { deliver, hasDocuments, type Layer, SEVERAL_DOCUMENTS, type Target } from './deliver.ts';
 export {
   areValuesEqual,
   hideValues,
@@ -12,5 +13,7 @@ export { listOrigins, mergeLayers } from './layers.ts';
 export { CONFIG_BYTES_MAX } from './limits.ts';
 export { ConfigMistake } from './mistake.ts';
 export { checkPlainJson, parseConfig } from './parse.ts';
+export { type FieldEdit, patchText } from './patch.ts';
+export { checkStacks, type StackedLayer } from './stacks.ts';
 export { toVariables } from './variables.ts';
-export { writeAsSpelled, writeConfig } from './write.ts';
+export { writeConfig } from './write.ts';

@@ -1,5 +1,7 @@
-/** Layers are JSON texts, the lowest first. Objects merge by name, and everything else is replaced, also by `null`. */
+/** Layers come with the lowest first. Objects merge by name, and everything else is replaced, also by `null`. */
 import { extendPath } from '@muster/contract';
+import { findListName } from './flat.ts';
+import type { Field, Node, Step } from './syntax.ts';
 import { readTree, type Tree, writeTree } from './tree.ts';
 
 type Origin = {
@@ -10,10 +12,44 @@ type Origin = {
   readonly layer: number;
 };
 
-/** Merges at least one layer. A single layer stays byte for byte as it is. */
+/** Merges at least one JSON text. A single layer stays byte for byte as it is. */
 export function mergeLayers(layers: readonly string[]): string {
   if (layers.length === 1) return layers[0] as string;
-  return writeTree(layers.map(readTree).reduce(merge));
+
+  const merged = layers.map(readTree).reduce((lower, upper) => {
+    if (lower instanceof Map && upper instanceof Map) dropReplacedItems(lower, upper);
+    return merge(lower, upper);
+  });
+  return writeTree(merged);
+}
+
+/** Merges at least one syntax tree, as `mergeLayers` merges their values. */
+export function mergeNodes(layers: readonly Node[]): Node {
+  return layers.reduce((lower, upper) => overlay(lower, upper, true));
+}
+
+function overlay(lower: Node, upper: Node, isRoot = false): Node {
+  if (lower.kind !== 'map' || upper.kind !== 'map') return upper;
+
+  const fields = new Map<Step, Field>(lower.fields);
+  if (isRoot) dropReplacedItems(fields, upper.fields);
+  for (const [name, field] of upper.fields) {
+    const under = fields.get(name);
+    const node = under ? overlay(under.node, field.node) : field.node;
+    fields.set(name, under ? { ...field, node, origin: under.origin, key: under.key } : field);
+  }
+  return { kind: 'map', origin: upper.origin, fields, tag: upper.tag ?? lower.tag };
+}
+
+/** Names at the top such as `hosts[0]` and `hosts[1]` are one list, which a layer replaces as a whole. */
+function dropReplacedItems<Name extends Step>(
+  lower: Map<Name, unknown>,
+  upper: ReadonlyMap<Name, unknown>,
+): void {
+  const replaced = new Set(Array.from(upper.keys(), (name) => findListName(String(name))));
+  for (const name of lower.keys()) {
+    if (!upper.has(name) && replaced.has(findListName(String(name)))) lower.delete(name);
+  }
 }
 
 /** Changes `lower`. */

@@ -1,4 +1,3 @@
-/** The limits keep each step short, because parsing shares the server's thread with Raft. */
 import { utf8 } from '@muster/base';
 import { JsonText } from '@muster/contract';
 import { ConfigMistake } from './mistake.ts';
@@ -10,7 +9,7 @@ const MIB = 1024 * 1024;
 export const CONFIG_BYTES_MAX = MIB;
 
 /** The most bytes of a value as JSON, which adds quotes and escapes. It still fits into one request to the store. */
-const VALUE_BYTES_MAX = 1.25 * MIB;
+export const VALUE_BYTES_MAX = 1.25 * MIB;
 
 /** The deepest nesting of objects and lists. */
 export const DEPTH_MAX = 100;

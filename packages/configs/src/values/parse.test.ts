@@ -23,7 +23,13 @@ const VALUES: readonly (readonly [ConfigFormat, text: string, json: string])[] =
   ['yaml', 'a: &a {x: 1}\nb:\n  <<: *a\n  x: 2', '{"a":{"x":1},"b":{"x":2}}'],
   ['yaml', '---\na: |\n  x\n  y\n---\n', '{"a":"x\\ny\\n"}'],
   ['yaml', '---\n# rate: 20\n', '{}'],
-  ['yaml', '', '{}'],
+  ['yaml', '%YAML 1.1\n---\n[off, "on", -0640, 1_000, 1:30, 1.5, 09]', '[false,"on",-416,1000,90,1.5,9]'],
+  ['properties', 'a=1\n#---\n# a comment\na=2\n #---\na=3', '{"a":"3"}'],
+  [
+    'env',
+    'TOKEN= # fill this in\nDb:Host=main\nDb:Pool=5\nA: b=c',
+    '{"TOKEN":"","Db:Host":"main","Db:Pool":"5","A":"b=c"}',
+  ],
   ['yaml', 'a: 5\u00a0km\u00a0!\nb: "\u00a0" # \u00a0', '{"a":"5\u00a0km\u00a0!","b":"\u00a0"}'],
   ['yaml', 'https://example.com', '"https://example.com"'],
   ['yaml', '"rate:20"', '"rate:20"'],
@@ -75,7 +81,7 @@ const MISTAKES: readonly (readonly [ConfigFormat, text: string, cause: RegExp])[
   ['json', '{"a":\nhunter2}', /double quotes/],
   ['json', '{"a":1\n"b":"hunter2"}', /comma/],
   ['json', '\n["hunter2\\x"]', /escape/],
-  ['json', '\n', /expected a value/],
+  ['json', '// none\n', /expected a value/],
   ['yaml', '1: a\n"1": hunter2', /the name "1" is repeated/],
   ['yaml', 'a: 1\nb: *hunter2', /begins with \* in quotes/],
   ['yaml', 'a: 1\nb: !hunter2', /begins with ! in quotes/],
@@ -84,7 +90,7 @@ const MISTAKES: readonly (readonly [ConfigFormat, text: string, cause: RegExp])[
   ['yaml', 'a: 1\nb: !secret hunter2', /from elsewhere/],
   ['yaml', 'a: 1\nb: hunter2: x', /needs quotes/],
   ['yaml', 'a:\n\tb: hunter2', /tab/],
-  ['yaml', 'a: 1\n--- hunter2', /layer/],
+  ['yaml', 'a: &a 1\n--- *a', /has no anchor/],
   ['yaml', 'a: 1\nb: {{hunter2}}', /key is a list or a mapping/],
   ['yaml', 'a: &a\n  - *a', /cycle/],
   ['yaml', 'a: 1\nb: -.inf', /infinity/],
@@ -116,6 +122,16 @@ test('a mistake has its line and its cause, and quotes no value', async () => {
     await assert.rejects(parseConfig(format, text), { name: 'ConfigMistake', line: 2, message: cause }, text);
     await assert.rejects(parseConfig(format, text), { message: /^line 2: (?!.*hunter2).*$/ }, text);
   }
+});
+
+test('an empty text and a merge conflict are refused in every format', async () => {
+  const conflict = '# a\r\n<<<<<<< HEAD\r\na=1\r\n=======\r\na=2\r\n>>>>>>> main\r\n';
+  for (const format of ['json', 'yaml', 'toml', 'properties', 'env', 'text'] as const) {
+    for (const blank of ['', '\n', '\ufeff \t\r\n'])
+      await assert.rejects(parseConfig(format, blank), /the text is empty/);
+    await assert.rejects(parseConfig(format, conflict), { line: 2, message: /merge conflict/ });
+  }
+  await parseConfig('text', 'Heading\n=======\n');
 });
 
 test('a direct write must be plain JSON without a repeated name', () => {

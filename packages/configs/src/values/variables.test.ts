@@ -28,6 +28,7 @@ test('a refusal names the field, and never its value', () => {
     ...['path', 'ld.preload', 'DYLD_x', 'PythonPath', 'bash-env', '_JAVA_OPTIONS', 'Npm_config_x'].map(
       (name) => [{ [name]: secret }, /loads code/] as const,
     ),
+    [{ JAVA_OPTS: secret }, /environment: \{ JAVA_OPTS: "\$\{OTHER_NAME\}" \}/],
     [{ '2fa': secret }, /must begin with a letter/],
     [{ a: `${secret}\0` }, /NUL/],
     [{ a: secret.repeat(20_000) }, /deliver it as a file/],

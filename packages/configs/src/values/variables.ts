@@ -1,22 +1,24 @@
-/** A value as environment variables: `limits.rate` is `LIMITS_RATE`. */
+/** A value as environment variables. A server lists them, and `musterd` decides whether its program may get them. */
 import { createObject, utf8 } from '@muster/base';
-import { extendPath } from '@muster/contract';
+import { type Assignment, listAssignments } from './assignments.ts';
+import { DEPTH_MAX, VALUE_BYTES_MAX } from './limits.ts';
 import { ConfigMistake, describeField } from './mistake.ts';
-import { readTree, type Tree, writeTree } from './tree.ts';
+import { type EnvScalar, restoreDollars } from './read-env.ts';
+import { type Node, toNode, toTree } from './syntax.ts';
+import { readTree, writeTree } from './tree.ts';
 
 type Variable = {
+  readonly name: string;
+  readonly value: string;
   /** The path of the field that it comes from. */
   readonly path: string;
-  readonly value: string;
 };
 
 /** Linux starts no program with a longer `NAME=VALUE`. */
 const VARIABLE_BYTES_MAX = 128 * 1024 - 1;
 
-const NAME_CHARS_MAX = 1000;
-
-/** A name such as `TF_VAR_region` or `Logging__LogLevel` was written for a variable, and its letter case may matter. */
-const VARIABLE_NAME = /^[A-Z][A-Za-z\d]*_\w*$/;
+/** `${NAME}`, `${NAME:-fallback}` and `${NAME-fallback}`. */
+const PLACEHOLDER = /\$\{([A-Za-z_]\w*)(?:(:?-)([^{}]*))?\}/g;
 
 const SET_BY_MUSTER = /^(?:PORT|MUSTER_.*)$/;
 
@@ -39,63 +41,74 @@ const LOADS_CODE = new RegExp(
   `^(?:${Object.values(CODE_LOADERS).join(' ').replaceAll(' ', '|').replaceAll('*', '.*')})$`,
 );
 
-/** Returns the variables for a program. Throws a `ConfigMistake` if the value has a field that cannot or may not be one. */
+/** Lists the variables of merged layers by their names. A scalar is its text as written, a list is JSON, and `null` is none. */
+export function listVariables(merged: Node, layers: readonly Node[]): Variable[] {
+  const finals = listAssignments(merged, layers).filter(({ isFinal }) => isFinal);
+  const expand = createExpander(new Map(finals.map((final) => [final.name, final])));
+  const variables = finals.map((final) => ({ name: final.name, value: expand(final, 0), path: final.path }));
+  return variables.sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** The returned function replaces the placeholders whose names the layers have. One that leads back to itself stays. */
+function createExpander(finals: ReadonlyMap<string, Assignment>) {
+  /** An assignment has no value while it is being expanded. */
+  const values = new Map<Assignment, string | undefined>();
+  let addedChars = 0;
+
+  const expand = (assignment: Assignment, depth: number): string => {
+    const { template } = assignment.field.node as EnvScalar;
+    const known = values.get(assignment);
+    if (known !== undefined || template === undefined) return known ?? toText(assignment);
+
+    const replace = (placeholder: string, name: string, operator?: string, fallback?: string): string => {
+      const referent = assignment.referents.get(name) ?? finals.get(name);
+      if (!referent || (values.has(referent) && values.get(referent) === undefined)) return placeholder;
+
+      const value = depth < DEPTH_MAX ? expand(referent, depth + 1) : undefined;
+      addedChars += value?.length ?? Number.POSITIVE_INFINITY;
+      if (addedChars > VALUE_BYTES_MAX)
+        throw new ConfigMistake(`${describeField(assignment.path)} refers to too much through \${NAME}`);
+      return (value === '' && operator === ':-' ? fallback : value) as string;
+    };
+
+    values.set(assignment, undefined);
+    const value = restoreDollars(template.replace(PLACEHOLDER, replace));
+    values.set(assignment, value);
+    return value;
+  };
+  return expand;
+}
+
+/** Returns the value of an assignment without replacing anything. */
+export function toText({ field: { node }, path }: Assignment): string {
+  const text = node.kind === 'scalar' ? node.text : writeTree(toTree(node));
+  if (!/[\0\p{Cs}]/u.test(text)) return text;
+  throw new ConfigMistake(
+    `${describeField(path)} has the character NUL or half a surrogate pair, which a variable cannot hold`,
+  );
+}
+
+/**
+ * Returns the variables for a program, from the JSON of their list. A cache of 1.0.0-rc.3 has the merged value instead.
+ * Throws a `ConfigMistake` if a program cannot or may not get one.
+ */
 export function toVariables(json: string): Record<string, string> {
-  const variables = [...listVariables(readTree(json))];
-  for (const [name, { path, value }] of variables) {
+  const variables: Variable[] = json.startsWith('[')
+    ? JSON.parse(json)
+    : listVariables(toNode(readTree(json), { format: 'json', rank: 0 }), []);
+  for (const { name, value, path } of variables) {
     const problem = findProblem(name, value);
     if (problem) throw new ConfigMistake(`${describeField(path)} would set ${name}, ${problem}`);
   }
-  return createObject(variables.map(([name, { value }]) => [name, value]));
+  return createObject(variables.map(({ name, value }) => [name, value]));
 }
 
 function findProblem(name: string, value: string): string | undefined {
   if (SET_BY_MUSTER.test(name.toUpperCase())) return 'which only Muster sets';
-  if (LOADS_CODE.test(name.toUpperCase())) return 'which loads code, so a configuration may not set it';
+  if (LOADS_CODE.test(name.toUpperCase()))
+    return `which loads code, so a configuration may not set it. Rename the field, and let the service pass it on: environment: { ${name}: "\${OTHER_NAME}" }`;
+  if (value.includes('\0')) return 'but a variable cannot hold the character NUL';
   if (utf8(`${name}=${value}`).length > VARIABLE_BYTES_MAX)
     return `but a variable may have ${VARIABLE_BYTES_MAX} bytes: deliver it as a file`;
   return undefined;
-}
-
-/** A list is one variable with JSON, and `null` is none. `keptNames` are names at the top that stay as they are. */
-export function listVariables(root: Tree, keptNames?: ReadonlySet<string>): Map<string, Variable> {
-  if (!(root instanceof Map))
-    throw new ConfigMistake('the value is not an object, so it has no fields to make variables of');
-
-  const variables = new Map<string, Variable>();
-  const visit = (name: string, path: string, tree: Tree): void => {
-    if (tree instanceof Map) {
-      for (const [inner, member] of tree)
-        visit(`${name}_${toCapitals(inner)}`, extendPath(path, inner), member);
-    } else if (tree !== null) {
-      addVariable(variables, name, { path, value: typeof tree === 'string' ? tree : writeTree(tree) });
-    }
-  };
-
-  for (const [name, member] of root) {
-    const isVariableName = VARIABLE_NAME.test(name) || keptNames?.has(name);
-    const isKept = isVariableName && !(member instanceof Map);
-    visit(isKept ? name : toCapitals(name), extendPath('', name), member);
-  }
-  return variables;
-}
-
-function toCapitals(name: string): string {
-  return name.replace(/\W/gu, '_').toUpperCase();
-}
-
-function addVariable(variables: Map<string, Variable>, name: string, variable: Variable): void {
-  const refuse = (problem: string): never => {
-    throw new ConfigMistake(`${describeField(variable.path)} ${problem}`);
-  };
-
-  if (!/^[A-Za-z_]/.test(name)) refuse('cannot be a variable, whose name must begin with a letter or _');
-  if (name.length > NAME_CHARS_MAX)
-    refuse(`cannot be a variable, whose name may have ${NAME_CHARS_MAX} characters`);
-  if (/[\0\p{Cs}]/u.test(variable.value))
-    refuse('has the character NUL or half a surrogate pair, which a variable cannot hold');
-
-  const other = variables.get(name);
-  if (other) refuse(`and ${describeField(other.path)} would both set ${name}`);
-  variables.set(name, variable);
 }

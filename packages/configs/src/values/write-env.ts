@@ -1,7 +1,19 @@
-/** Shells, Compose and the dotenv libraries disagree about escapes, so none is written. */
+/** What was written in a `.env` keeps its spelling. Shells, Compose and the dotenv libraries disagree about escapes, so nothing else gets one. */
+import { type Assignment, listAssignments, listLines } from './assignments.ts';
+import { DEPTH_MAX } from './limits.ts';
 import { ConfigMistake, describeField } from './mistake.ts';
-import type { Tree } from './tree.ts';
-import { listVariables } from './variables.ts';
+import {
+  findIndent,
+  findRemarkEnd,
+  insertAt,
+  insertComments,
+  insertLines,
+  joinLines,
+  removeSpan,
+  type Splice,
+} from './splices.ts';
+import { type Field, findSpelling, listComments, type Node, type Place, type Source } from './syntax.ts';
+import { toText } from './variables.ts';
 
 const PLAIN = /^[\w.,:/@%+-]*$/;
 
@@ -9,19 +21,111 @@ const PLAIN = /^[\w.,:/@%+-]*$/;
 const UNSAFE_IN_SINGLE_QUOTES = /['\r]|\\(?:\\|$)/;
 const UNSAFE_IN_DOUBLE_QUOTES = /["\\$`\r]/;
 
-/** Returns the lines, with the names that the fields have as variables. */
-export function writeEnv(root: Tree, keptNames?: ReadonlySet<string>): string[] {
-  return [...listVariables(root, keptNames)].map(
-    ([name, { path, value }]) => `${name}=${quoteValue(path, value)}`,
-  );
+export function writeEnv(merged: Node, layers: readonly Node[]): string {
+  const order = new Order(listAssignments(merged, layers));
+  return joinLines(order.takeRest().flatMap(writeLines));
 }
 
-function quoteValue(path: string, value: string): string {
+/** A value takes the place of the one that it replaces, and a line moves up if a value there refers to it. */
+export function editEnv({ text, documents }: Source, merged: Node, layers: readonly Node[]): Splice[] {
+  const assignments = listAssignments(merged, layers);
+  const order = new Order(assignments);
+  const byNode = new Map(assignments.map((one) => [one.field.node, one]));
+  const finals = new Map(assignments.filter(({ isFinal }) => isFinal).map((one) => [one.name, one]));
+  const lines = listLines(documents[0].node);
+  const lastLines = new Map(lines);
+
+  const splices = lines.flatMap(([name, old]): Splice[] => {
+    const own = byNode.get(old.node);
+    const isLast = lastLines.get(name) === old;
+    const wanted = isLast ? finals.get(name) : own;
+    const due = wanted ? order.take(wanted) : [];
+    const place = old.place as Place;
+    if (due.length === 0) return [removeSpan(text, place)];
+
+    const before = joinLines(due.slice(0, -1).flatMap(writeLines));
+    const moved =
+      before === '' ? [] : [insertAt(place.start - (findIndent(text, place.start)?.length ?? 0), before)];
+    return wanted?.field.node === old.node
+      ? moved
+      : [...moved, ...replaceValue(text, old, wanted as Assignment)];
+  });
+  return [...splices, ...insertLines(text, text.length, order.takeRest().flatMap(writeLines))];
+}
+
+function replaceValue(text: string, old: Field, now: Assignment): Splice[] {
+  const { start, valueStart, end } = old.place as Place;
+  const isApart = findRemarkEnd(text, end) !== undefined && text[end] !== '#';
+  const isNewExport = writeName(now).length > (old.key as string).length;
+  return [
+    ...insertComments(text, old, listComments(now.field, 'env')),
+    ...(isNewExport ? [insertAt(start, 'export ')] : []),
+    { start: valueStart, end, text: writeValue(now) + (isApart ? '' : '\n') },
+  ];
+}
+
+/** Hands out each assignment once, after all that a reader who goes from top to bottom must have seen before it. */
+class Order {
+  /** The assignments that are needed and not yet taken, each with those that must come before it. */
+  readonly #waiting = new Map<Assignment, Assignment[]>();
+
+  constructor(assignments: readonly Assignment[]) {
+    const finalRanks = new Map(assignments.map(({ name, field }) => [name, field.node.origin.rank]));
+    const needed = new Set(
+      assignments.filter(({ name, field }) => finalRanks.get(name) === field.node.origin.rank),
+    );
+    const readers = new Map(assignments.map((assignment) => [assignment, [] as Assignment[]]));
+    for (const assignment of needed) {
+      for (const referent of assignment.referents.values()) {
+        needed.add(referent);
+        readers.get(referent)?.push(assignment);
+      }
+    }
+
+    const latest = new Map<string, Assignment>();
+    for (const assignment of assignments.filter((one) => needed.has(one))) {
+      const previous = latest.get(assignment.name);
+      const outdated = previous ? [previous, ...(readers.get(previous) ?? [])] : [];
+      this.#waiting.set(assignment, [...outdated, ...assignment.referents.values()]);
+      latest.set(assignment.name, assignment);
+    }
+  }
+
+  /** Returns nothing if the assignment has been taken or is not needed. Otherwise it is the last of the result. */
+  take(assignment: Assignment, depth = 0): Assignment[] {
+    const earlier = this.#waiting.get(assignment);
+    if (!earlier) return [];
+    if (depth > DEPTH_MAX)
+      throw new ConfigMistake(`${describeField(assignment.path)} refers to too much through \${NAME}`);
+
+    this.#waiting.delete(assignment);
+    return [...earlier.flatMap((other) => this.take(other, depth + 1)), assignment];
+  }
+
+  takeRest(): Assignment[] {
+    return [...this.#waiting.keys()].flatMap((assignment) => this.take(assignment));
+  }
+}
+
+function writeLines(assignment: Assignment): string[] {
+  return [...listComments(assignment.field, 'env'), `${writeName(assignment)}=${writeValue(assignment)}`];
+}
+
+function writeName({ name, field }: Assignment): string {
+  return field.key === `export ${name}` && field.origin.format === 'env' ? field.key : name;
+}
+
+function writeValue(assignment: Assignment): string {
+  const { node } = assignment.field;
+  const spelling = node.kind === 'scalar' ? findSpelling(node, 'env') : undefined;
+  if (spelling !== undefined) return spelling;
+
+  const value = toText(assignment);
   if (PLAIN.test(value)) return value;
   if (!UNSAFE_IN_SINGLE_QUOTES.test(value)) return `'${value}'`;
   if (!UNSAFE_IN_DOUBLE_QUOTES.test(value)) return `"${value}"`;
 
   throw new ConfigMistake(
-    `${describeField(path)} has characters on which the readers of .env files disagree: deliver it as variables, or in another format`,
+    `${describeField(assignment.path)} has characters on which the readers of .env files disagree: deliver it as variables, or in another format`,
   );
 }

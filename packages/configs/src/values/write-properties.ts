@@ -1,36 +1,91 @@
 import { escapeAsUtf16, extendPath } from '@muster/contract';
-import { ConfigMistake, describeField } from './mistake.ts';
-import { type Members, type Tree, writeTree } from './tree.ts';
+import { findListName, type Leaf, putLeaf } from './flat.ts';
+import { insertComments, insertLines, joinLines, removeSpan, type Splice } from './splices.ts';
+import {
+  type Collection,
+  type Field,
+  findSpelling,
+  isNull,
+  listComments,
+  type Place,
+  type Scalar,
+  type Source,
+  toNode,
+} from './syntax.ts';
 
-/** Returns the lines, with names as Spring reads them: `limits.rate` and `hosts[0]`. A member that is `null` is left out. */
-export function writeProperties(root: Members): string[] {
-  const lines: string[] = [];
-  const pathsByKey = new Map<string, string>();
+export function writeProperties(root: Collection): string {
+  return joinLines([...listProperties(root)].flatMap(writeLines));
+}
 
-  const add = (key: string, path: string, value: string): void => {
-    const other = pathsByKey.get(key);
-    if (other)
-      throw new ConfigMistake(
-        `${describeField(path)} and ${describeField(other)} would be the same property`,
-      );
+export function editProperties({ text, documents }: Source, wanted: Collection): Splice[] {
+  const { fields, entries = [] } = documents[0].node as Collection;
+  const properties = listProperties(wanted);
+  const keptKeys = new Set(
+    [...fields].filter(([name]) => properties.has(name as string)).map(([, { key }]) => key),
+  );
 
-    pathsByKey.set(key, path);
-    lines.push(`${escapeText(key, /[\\ =:#!]/g)}=${escapeText(value, /\\|^ /g)}`);
-  };
+  const splices = entries
+    .filter(({ key }) => !keptKeys.has(key))
+    .map(({ place }) => [removeSpan(text, place as Place)]);
+  for (const [name, old] of fields) {
+    const now = properties.get(name as string);
+    if (!now || now.node === old.node) continue;
 
-  const visit = (key: string, path: string, tree: Tree): void => {
-    if (tree instanceof Map) {
-      for (const [name, member] of tree) visit(`${key}.${name}`, extendPath(path, name), member);
-    } else if (Array.isArray(tree)) {
-      if (tree.length === 0) add(key, path, '');
-      for (const [i, item] of tree.entries()) visit(`${key}[${i}]`, extendPath(path, i), item ?? '');
-    } else if (tree !== null) {
-      add(key, path, typeof tree === 'string' ? tree : writeTree(tree));
+    const { start, valueStart, end } = old.place as Place;
+    const keyEnd = start + (old.key as string).length;
+    const separator = text.slice(keyEnd, valueStart);
+    const written = (/^[ \t]*[=:][ \t]*$/.test(separator) ? separator : '=') + writeValue(now.node as Scalar);
+    splices.push(insertComments(text, old, listComments(now, 'properties')), [
+      { start: keyEnd, end, text: written },
+    ]);
+  }
+
+  const lines = [...properties].filter(([name]) => !fields.has(name)).flatMap(writeLines);
+  const gap = lines.length > 0 && isContinued(text) ? [''] : [];
+  return [...splices.flat(), ...insertLines(text, text.length, [...gap, ...lines])];
+}
+
+/** Whether a backslash at the end of the text may draw the next line into the last. */
+export const isContinued = (text: string): boolean => /\\(?:\r\n?|\n)?$/.test(text.slice(-3));
+
+/** The names are those of Spring, such as `limits.rate` and `hosts[0]`. A member that is `null` is left out. */
+function listProperties(root: Collection): Map<string, Field> {
+  const leaves = new Map<string, Leaf>();
+  const visit = (name: string, path: string, field: Field, isItem: boolean): void => {
+    const { node } = field;
+    const isBlank = node.kind === 'list' ? node.fields.size === 0 : isItem && isNull(node);
+    if (node.kind === 'scalar' || isBlank) {
+      const shown = isBlank ? { ...field, node: toNode('', node.origin) } : field;
+      putLeaf(leaves, name, { path, field: shown }, 'would be the same property');
+      return;
+    }
+
+    for (const [step, inner] of node.fields) {
+      const isIndex = typeof step === 'number';
+      visit(isIndex ? `${name}[${step}]` : `${name}.${step}`, extendPath(path, step), inner, isIndex);
     }
   };
+  for (const [name, field] of root.fields) visit(String(name), extendPath('', name), field, false);
 
-  for (const [name, member] of root) visit(name, extendPath('', name), member);
-  return lines;
+  // A list comes from one layer, however the layers spell it.
+  const ranks = new Map<string, number>();
+  for (const [name, { field }] of leaves) {
+    const list = findListName(name);
+    ranks.set(list, Math.max(ranks.get(list) ?? 0, field.node.origin.rank));
+  }
+  const shown = [...leaves].filter(
+    ([name, { field }]) => !isNull(field.node) && field.node.origin.rank === ranks.get(findListName(name)),
+  );
+  return new Map(shown.map(([name, { field }]) => [name, field]));
+}
+
+function writeLines([name, field]: readonly [string, Field]): string[] {
+  const key = (field.origin.format === 'properties' && field.key) || escapeText(name, /[\\ =:#!]/g);
+  return [...listComments(field, 'properties'), `${key}=${writeValue(field.node as Scalar)}`];
+}
+
+function writeValue(scalar: Scalar): string {
+  return findSpelling(scalar, 'properties') ?? escapeText(scalar.text, /\\|^ /g);
 }
 
 /** The result is ASCII, so it does not matter whether a program reads it as UTF-8 or as ISO 8859-1. */

@@ -1,45 +1,54 @@
+/** TOML has no `null`, so such a member is left out. */
 import { extendPath, JsonText } from '@muster/contract';
 import { ConfigMistake, describeField } from './mistake.ts';
+import { joinLines } from './splices.ts';
 import { writeString } from './strings.ts';
-import type { Members, Tree } from './tree.ts';
+import { type Collection, type Field, findSpelling, isNull, type Node, type Step } from './syntax.ts';
 
-/** Returns the lines. TOML has no `null`, so such a member is left out. */
-export function writeToml(root: Members): string[] {
+export function writeToml(root: Collection): string {
   const lines: string[] = [];
-  const writeTable = (path: string, keys: readonly string[], table: Members): void => {
+  const writeTable = (path: string, keys: readonly string[], table: Collection): void => {
     if (keys.length > 0) lines.push('', `[${keys.join('.')}]`);
 
-    for (const [name, member] of table) {
-      if (member !== null && !(member instanceof Map)) lines.push(writePair(path, name, member));
+    for (const [name, { node }] of listMembers(table)) {
+      if (node.kind !== 'map') lines.push(writePair(path, name, node));
     }
-    for (const [name, member] of table) {
-      if (member instanceof Map) writeTable(extendPath(path, name), [...keys, writeKey(path, name)], member);
+    for (const [name, { node }] of table.fields) {
+      if (node.kind === 'map') writeTable(extendPath(path, name), [...keys, writeKey(path, name)], node);
     }
   };
 
   writeTable('', [], root);
-  return lines;
+  return joinLines(lines);
 }
 
-function writeKey(parent: string, name: string): string {
+export function listMembers({ fields }: Collection): [Step, Field][] {
+  return [...fields].filter(([, { node }]) => !isNull(node));
+}
+
+export function writeKey(parent: string, step: Step): string {
+  const name = String(step);
   return /^[\w-]+$/.test(name) ? name : writeString(extendPath(parent, name), name);
 }
 
-function writePair(parent: string, name: string, member: Tree): string {
-  return `${writeKey(parent, name)} = ${writeInline(extendPath(parent, name), member)}`;
+export function writePair(parent: string, name: Step, node: Node): string {
+  return `${writeKey(parent, name)} = ${writeInline(extendPath(parent, name), node)}`;
 }
 
-function writeInline(path: string, tree: Tree): string {
-  if (tree === null)
-    throw new ConfigMistake(`${describeField(path)} is null, which a list in TOML cannot hold`);
-  if (typeof tree === 'boolean') return String(tree);
-  if (typeof tree === 'string') return writeString(path, tree);
-  if (tree instanceof JsonText) return writeNumber(path, tree.text);
-  if (Array.isArray(tree))
-    return `[${tree.map((item, i) => writeInline(extendPath(path, i), item)).join(', ')}]`;
+export function writeInline(path: string, node: Node): string {
+  if (node.kind === 'scalar') return findSpelling(node, 'toml') ?? writeScalar(path, node.value);
+  if (node.kind === 'list')
+    return `[${Array.from(node.fields, ([at, item]) => writeInline(extendPath(path, at), item.node)).join(', ')}]`;
 
-  const members = [...tree].filter(([, member]) => member !== null);
-  return `{${members.map(([name, member]) => writePair(path, name, member)).join(', ')}}`;
+  const pairs = listMembers(node).map(([name, member]) => writePair(path, name, member.node));
+  return `{${pairs.join(', ')}}`;
+}
+
+function writeScalar(path: string, value: null | boolean | string | JsonText): string {
+  if (value === null)
+    throw new ConfigMistake(`${describeField(path)} is null, which a list in TOML cannot hold`);
+  if (value instanceof JsonText) return writeNumber(path, value.text);
+  return typeof value === 'string' ? writeString(path, value) : String(value);
 }
 
 function writeNumber(path: string, json: string): string {

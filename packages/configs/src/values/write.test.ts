@@ -7,7 +7,7 @@ import { parseAnyNames } from '@muster/contract';
 import { fc } from '../../../../test/support/fast-check.ts';
 import { awkwardObject, awkwardStrings, awkwardText } from '../../test/values.ts';
 import { parseConfig } from './parse.ts';
-import { writeAsSpelled, writeConfig } from './write.ts';
+import { writeConfig } from './write.ts';
 
 const SAMPLE = '{"on":"no","id":9223372036854775807,"limits":{"rate":1e3,"off":null},"hosts":[{"a":"é b"}]}';
 
@@ -41,7 +41,7 @@ for (const [format, values] of [
     const property = fc.property(values, async (value) => {
       const json = JSON.stringify(value);
       assert.deepEqual(
-        parseAnyNames(await parseConfig(format, writeConfig(format, json))),
+        parseAnyNames(await parseConfig(format, `# may be empty\n${writeConfig(format, json)}`)),
         parseAnyNames(json),
       );
     });
@@ -63,18 +63,6 @@ test('what is written as .env is the same for Muster, Node and sh', async () => 
   assert.deepEqual(printed.split('\0').slice(0, -1), Object.values(variables));
   assert.deepEqual({ ...parseEnv(file) }, variables);
   assert.deepEqual(parseAnyNames(await parseConfig('env', file)), variables);
-});
-
-test('only a single layer in the format stays as it is, and a merged .env keeps the names of its .env layers', () => {
-  const yaml = { format: 'yaml', source: 'mode: 0644', json: '{"mode":644}' } as const;
-  const env = { format: 'env', source: 'a.b=1\nkey=2', json: '{"a.b":"1","key":"2"}' } as const;
-  const unwritable = { ...yaml, json: `{"a":"it's $5"}` };
-
-  assert.equal(writeAsSpelled('yaml', [yaml]), 'mode: 0644');
-  assert.equal(writeAsSpelled('yaml', [yaml, yaml]), undefined);
-  assert.equal(writeAsSpelled('env', [yaml]), undefined);
-  assert.equal(writeAsSpelled('env', [yaml, env]), 'MODE=644\na.b=1\nkey=2\n');
-  assert.equal(writeAsSpelled('env', [unwritable, env]), undefined);
 });
 
 test('what a format cannot hold is refused with its field', () => {

@@ -4,7 +4,7 @@
  */
 import { orElse, runSteps } from '@muster/base';
 import { type ConfigFormat, parseJsonBody } from '@muster/contract';
-import { mergeLayers, parseConfig, writeAsSpelled } from '../values/index.ts';
+import { checkStacks, deliver, parseConfig, type StackedLayer, type Target } from '../values/index.ts';
 import { parseBinary } from './binary.ts';
 import { compare, findOrigins, sampleOverrides, summarize } from './comparisons.ts';
 import { hashSource, hashValue } from './hashes.ts';
@@ -16,6 +16,7 @@ export const TASKS = {
   parse,
   parseBinary,
   merge,
+  checkStacks,
   compare,
   summarize,
   findOrigins,
@@ -28,9 +29,9 @@ async function parse(format: ConfigFormat, source: string) {
   return { json, hash: hashValue(json), sourceHash: hashSource(format, source) };
 }
 
-/** With a `format`, the value may be a string with a file's content. */
-function merge(layers: Parameters<typeof writeAsSpelled>[1], format: ConfigFormat | undefined) {
-  const file = format && writeAsSpelled(format, layers);
-  const json = file === undefined ? mergeLayers(layers.map((layer) => layer.json)) : JSON.stringify(file);
+/** With a `target`, the value is a string with a file's content, or a list of variables. */
+async function merge(layers: readonly StackedLayer[], target: Target | undefined) {
+  await checkStacks([layers], target);
+  const json = await deliver(layers, target);
   return { json, hash: hashValue(json) };
 }

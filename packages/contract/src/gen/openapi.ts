@@ -5536,6 +5536,7 @@ export interface operations {
                 content: {
                     "text/plain": string;
                     "application/json": unknown;
+                    "application/jsonc": string;
                     "application/yaml": string;
                     "application/toml": string;
                     "text/x-java-properties": string;
@@ -6160,8 +6161,8 @@ export interface operations {
                 config?: string[];
                 /** @description With `config`, the lane of the reader. */
                 lane?: components["schemas"]["LaneName"];
-                /** @description With `config`, the format of the file that the client writes. A value of one layer in this format comes as a string with that layer's text. */
-                format?: "yaml" | "toml" | "properties" | "env";
+                /** @description With `config`, the format of the file that the client writes. The value comes as a string with that file's content. With `variables`, it is a list of objects with `name`, `value` and `path`. */
+                format?: "yaml" | "toml" | "properties" | "env" | "variables";
                 /** @description Alone, `true` selects the members and the leader. With `service` it is the filter of a lookup. */
                 cluster?: string;
                 /** @description Namespace of services. */

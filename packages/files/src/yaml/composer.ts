@@ -62,12 +62,12 @@ const MISTYPED_FIELD = /^[\w.-]+(?::(?!\/\/|#)| ?=)/;
 
 /** Throws a `TextMistake`. */
 export function parseYaml<T>(text: string, dialect: Dialect<T>): YamlDocument<T> {
-  return composeYaml(parseYamlSyntax(text), dialect);
+  return new Composer(parseYamlSyntax(text), dialect).composeFirst();
 }
 
-/** The second half of `parseYaml`, for a caller that pauses in between. */
-export function composeYaml<T>(syntax: YamlSyntax, dialect: Dialect<T>): YamlDocument<T> {
-  return new Composer(syntax, dialect).composeStream();
+/** Returns the values of all documents that have content. Throws a `TextMistake`. */
+export function composeDocuments<T>(syntax: YamlSyntax, dialect: Dialect<T>): YamlValue<T>[] {
+  return new Composer(syntax, dialect).composeAll();
 }
 
 /** Turns mappings into objects, and aliases into copies. */
@@ -94,37 +94,38 @@ class Composer<T> {
   #copiedBytes = 0;
   /** Whether a directive has given `!!` another meaning. */
   #hasOwnTypes = false;
+  /** The version that a directive has named for the current document. */
+  #version: string | undefined;
+  readonly #hasDirectives: boolean;
 
   constructor({ source, events }: YamlSyntax, dialect: Dialect<T>) {
     this.#source = source;
     this.#events = events;
     this.#dialect = dialect;
+    this.#hasDirectives = /^%/m.test(source.text);
   }
 
-  composeStream(): YamlDocument<T> {
-    const hasDirectives = /^%/m.test(this.#source.text);
+  composeAll(): YamlValue<T>[] {
+    const roots: YamlValue<T>[] = [];
+    while (this.#next < this.#events.length) {
+      const hasContent = this.#beginDocument();
+      const root = this.#composeRoot();
+      if (hasContent) roots.push(root);
+    }
+    return roots;
+  }
+
+  composeFirst(): YamlDocument<T> {
     let root: YamlValue<T> | undefined;
     while (this.#next < this.#events.length) {
-      const { directives } = this.#events[this.#next++] as DocumentEvent;
-      this.#hasOwnTypes = directives.some(
-        (directive) => directive.kind === 'tag' && directive.handle === '!!',
-      );
-
-      const event = this.#events[this.#next] as NodeEvent | AliasEvent;
-      const isEmpty = !hasDirectives && findOffset(event) === ABSENT;
-      if (root !== undefined && !isEmpty) {
-        this.#offset = Math.max(this.#offset, findOffset(event));
-        const { documentsAdvice = 'remove the --- before it' } = this.#dialect;
-        this.#tolerate(`a second document begins here, but only one is read: ${documentsAdvice}`);
+      const hasContent = this.#beginDocument();
+      if (root !== undefined && hasContent) {
+        this.#tolerate('a second document begins here, but only one is read: remove the --- before it');
         break;
       }
 
-      const { value, name = '' } = this.#composeNode();
-      if (isPlainScalar(event) && MISTYPED_FIELD.test(name))
-        this.#refuse('expected NAME: VALUE, with a space after the colon, or a string in quotes');
-
-      if (!isEmpty) root = value;
-      this.#takeEnd();
+      const value = this.#composeRoot();
+      if (hasContent) root = value;
     }
 
     return {
@@ -132,6 +133,28 @@ class Composer<T> {
       warnings: this.#warnings,
       describeAt: (path, problem) => this.#source.describe(this.#findOffsetOf(root, path), problem),
     };
+  }
+
+  /** Returns whether the document has content. */
+  #beginDocument(): boolean {
+    const { directives } = this.#events[this.#next++] as DocumentEvent;
+    this.#hasOwnTypes = directives.some((directive) => directive.kind === 'tag' && directive.handle === '!!');
+    this.#version = directives.find((directive) => directive.kind === 'yaml')?.version;
+    this.#anchors.clear();
+
+    const offset = findOffset(this.#events[this.#next] as NodeEvent | AliasEvent);
+    this.#offset = Math.max(this.#offset, offset);
+    return this.#hasDirectives || offset !== ABSENT;
+  }
+
+  #composeRoot(): YamlValue<T> {
+    const isPlain = isPlainScalar(this.#events[this.#next] as NodeEvent | AliasEvent);
+    const { value, name = '' } = this.#composeNode();
+    if (isPlain && MISTYPED_FIELD.test(name))
+      this.#refuse('expected NAME: VALUE, with a space after the colon, or a string in quotes');
+
+    this.#takeEnd();
+    return value;
   }
 
   #composeNode(isItem = false): YamlNode<T> {
@@ -171,7 +194,13 @@ class Composer<T> {
       this.#refuse('a tag has no value: put a value that begins with ! in quotes');
 
     const type = this.#hasOwnTypes ? undefined : STANDARD_TAG.exec(tag)?.[1];
-    return { text, type, isItem, isImplicit: tag ? IMPLICIT_TYPES.has(type) : isPlain };
+    return {
+      text,
+      type,
+      isItem,
+      version: this.#version,
+      isImplicit: tag ? IMPLICIT_TYPES.has(type) : isPlain,
+    };
   }
 
   #resolveAlias(anchor: string): YamlNode<T> {

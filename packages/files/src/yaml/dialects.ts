@@ -9,6 +9,8 @@ export type Scalar = {
   readonly isItem: boolean;
   /** The type that a standard tag names, such as `int` for `!!int`. */
   readonly type: string | undefined;
+  /** The version that the document names with `%YAML`. */
+  readonly version: string | undefined;
 };
 
 /** Throws a `TextMistake` for the line of the scalar. */
@@ -22,8 +24,6 @@ export type Dialect<T> = {
    * if it comes from a merge key, and only the first document counts.
    */
   readonly isLenient?: boolean;
-  /** What to do instead of having several documents. */
-  readonly documentsAdvice?: string;
 };
 
 const NULL = /^(?:|~|null|Null|NULL)$/;

@@ -1,12 +1,6 @@
 /** `GET /v1/configs/{name}`: a value, a text, or a long poll. */
 import { utf8 } from '@muster/base';
-import {
-  createVersionTag,
-  type FollowRequest,
-  namesValue,
-  type Selection,
-  type Value,
-} from '@muster/configs';
+import { createVersionTag, type FollowRequest, type Selection, type Value } from '@muster/configs';
 import { CONFIG_FORMATS, decodeBinaryValue, KvError } from '@muster/contract';
 import { isBrowser } from '../../http/origin-policy.ts';
 import { badRequest, problemResponse } from '../../http/problem-details.ts';
@@ -52,8 +46,8 @@ async function getValue(
   if (value.json === undefined) return reportMissing(request, selection, tag);
 
   const headers = toHeaders({ tag, version: value.layers.at(-1)?.version, isPrivate: value.secret });
-  const isKnown = known === '*' || listTags(known).some((text) => namesValue(text, selection, value.hash));
-  if (isKnown) return emptyReply(304, headers);
+  // A cache keeps its own tag after a 304, so the same value in a newer version is sent again.
+  if (known && !matchesNone(known, `"${tag}"`)) return emptyReply(304, headers);
 
   const bytes = encodedValues.get(value) ?? utf8(value.json);
   encodedValues.set(value, bytes);
@@ -88,7 +82,7 @@ async function getVersion(
   if ('json' in read) return toJsonReply(read.json, headers);
 
   // None of these types is one that a browser renders.
-  const [mediaType] = CONFIG_FORMATS[format].mediaTypes;
+  const mediaType = read.isJsonc ? 'application/jsonc' : CONFIG_FORMATS[format].mediaTypes[0];
   headers.set('content-type', mediaType.startsWith('text/') ? `${mediaType}; charset=utf-8` : mediaType);
   headers.set('muster-config-format', format);
   return { status: 200, headers, body: [(format === 'binary' && decodeBinaryValue(read.text)) || read.text] };

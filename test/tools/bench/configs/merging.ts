@@ -1,0 +1,76 @@
+/**
+ * `node --expose-gc test/tools/bench/configs/merging.ts [--quick]`
+ *
+ * Measures how the time of a merge grows with its size. The layer changes every tenth field of the default, and adds as many.
+ * It names each format in which ten times the size takes more than twelve times as long.
+ */
+import { parseArgs } from 'node:util';
+import { deliver, type Layer, type Target } from '../../../../packages/configs/src/values/index.ts';
+import { toLayer } from '../../../../packages/configs/test/promise.ts';
+import { median } from '../median.ts';
+import { formatTable } from '../page.ts';
+import { amount } from '../report.ts';
+
+const RATIO_MAX = 12;
+const { values: flags } = parseArgs({ options: { quick: { type: 'boolean' } } });
+const [groups, rounds] = flags.quick ? [10, 1] : [1000, 9];
+
+/** Each writes the fields with these numbers in one group. */
+const WRITERS = {
+  yaml: (group: string, fields: number[]) => [
+    `${group}:`,
+    ...fields.map((at) => `  key${at}: value-${at} # why`),
+  ],
+  toml: (group: string, fields: number[]) => [
+    `[${group}]`,
+    ...fields.map((at) => `key${at} = "value-${at}" # why`),
+  ],
+  properties: (group: string, fields: number[]) => fields.map((at) => `${group}.key${at}=value-${at}`),
+  env: (group: string, fields: number[]) => fields.map((at) => `${group}_key${at}=value-${at}`),
+};
+
+const CASES: readonly (readonly [title: string, format: keyof typeof WRITERS, target?: Target])[] = [
+  ['YAML, as JSON', 'yaml'],
+  ['YAML, as a file', 'yaml', 'yaml'],
+  ['YAML, as variables', 'yaml', 'variables'],
+  ['TOML, as a file', 'toml', 'toml'],
+  ['`.properties`, as a file', 'properties', 'properties'],
+  ['`.env`, as a file', 'env', 'env'],
+];
+
+function createStack(format: keyof typeof WRITERS, count: number): Promise<Layer[]> {
+  const write = (fields: number[]) =>
+    Array.from({ length: count }, (_, at) => WRITERS[format](`group${at}`, fields))
+      .flat()
+      .join('\n');
+  return Promise.all(
+    [
+      [0, 1, 2, 3, 4, 5, 6, 7, 8, 9],
+      [3, 10],
+    ].map((fields) => toLayer(format, write(fields))),
+  );
+}
+
+/** Ten small merges are timed together, so that both sizes pay for as much garbage. */
+async function time(stack: readonly Layer[], target: Target | undefined, times: number): Promise<number> {
+  globalThis.gc?.();
+  const startMs = performance.now();
+  for (let run = 0; run < times; run++) await deliver(stack, target);
+  return (performance.now() - startMs) / times;
+}
+
+const formatCount = (count: number) => `${count.toLocaleString('en')} fields`;
+const rows = [['a merge of', formatCount(groups), formatCount(10 * groups), 'ratio']];
+for (const [title, format, target] of CASES) {
+  const [small, large] = [await createStack(format, groups / 10), await createStack(format, groups)];
+  const [smallTimes, largeTimes]: [number[], number[]] = [[], []];
+  for (let round = 0; round < rounds; round++) {
+    smallTimes.push(await time(small, target, 10));
+    largeTimes.push(await time(large, target, 1));
+  }
+
+  const [smallMs, largeMs] = [median(smallTimes), median(largeTimes)];
+  rows.push([title, amount(smallMs, 'ms'), amount(largeMs, 'ms'), `${(largeMs / smallMs).toFixed(2)} x`]);
+  if (largeMs > RATIO_MAX * smallMs) console.error(`This misses its target: ${title}`);
+}
+console.log(formatTable(rows));

@@ -1,0 +1,5 @@
+module config-readers
+
+go 1.27.0
+
+require go.yaml.in/yaml/v3 v3.0.6
