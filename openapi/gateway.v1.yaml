@@ -2037,6 +2037,57 @@ paths:
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
         "507": { $ref: "#/components/responses/Problem" }
+    patch:
+      operationId: patchConfig
+      tags: [configs]
+      summary: Change fields of a layer, and keep the rest of its text
+      description: |
+        A missing layer is created, in the format of the one beneath it. While another change of the layer is under way, the
+        request waits for its end, and gets 409 after 100 s. With `now` it ends a change that has a trial instead.
+      parameters:
+        - $ref: "#/components/parameters/configNs"
+        - $ref: "#/components/parameters/configLane"
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/changeNote"
+        - $ref: "#/components/parameters/changeBy"
+        - $ref: "#/components/parameters/changeNow"
+        - $ref: "#/components/parameters/changeForce"
+        - $ref: "#/components/parameters/changeSteps"
+        - $ref: "#/components/parameters/changeEvery"
+        - $ref: "#/components/parameters/changeMinCalls"
+        - $ref: "#/components/parameters/changeDryRun"
+        - $ref: "#/components/parameters/changePrefer"
+        - $ref: "#/components/parameters/changeIfVersion"
+        - $ref: "#/components/parameters/ifMatch"
+        - $ref: "#/components/parameters/ifNoneMatch"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/ConfigPatch" }
+            example: { limits: { rate: 30 } }
+      responses:
+        "200": { $ref: "#/components/responses/ConfigChangeDone" }
+        "202": { $ref: "#/components/responses/ConfigChangeUnderWay" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "412": { $ref: "#/components/responses/Problem" }
+        "413": { $ref: "#/components/responses/Problem" }
+        "415": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "501": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+        "507": { $ref: "#/components/responses/Problem" }
     delete:
       operationId: deleteConfig
       tags: [configs]
@@ -4919,6 +4970,23 @@ components:
         overwrite:
           type: boolean
           description: Works like the request's `overwrite`, for this file. By default the request decides.
+    ConfigFieldEdit:
+      type: object
+      description: Sets or removes one field of a layer's text.
+      additionalProperties: false
+      required: [path]
+      properties:
+        path:
+          type: string
+          description: The field's path, such as `limits.rate` or `hosts[0]`.
+        value:
+          type: string
+          description: The value as it is spelled in the layer's format, such as `30`, `off` or `[a, b]`. By default the field is removed.
+    ConfigPatch:
+      description: A JSON merge patch (RFC 7396), in which `null` removes a field, or a list of edits.
+      oneOf:
+        - $ref: "#/components/schemas/JsonObject"
+        - { type: array, items: { $ref: "#/components/schemas/ConfigFieldEdit" } }
     ConfigApply:
       type: object
       description: Many layers that are written as one change.

@@ -215,6 +215,12 @@ export class Configs {
     return this.#requests.conclude(await this.#commands.set(layer, options, call), options, call);
   }
 
+  /** Changes fields of a layer's text. `patch` is JSON: a merge patch, or a list of `ConfigFieldEdit`. Rejects like `set`. */
+  async patch(id: LayerId, patch: string, options: ChangeOptions, call: CallOptions): Promise<ConfigRollout> {
+    const written = await this.#commands.patch(id, patch, options, call, options.wait?.signal);
+    return this.#requests.conclude(written, options, call);
+  }
+
   /** Writes many layers as one change. Its `drift` has the layers that it leaves alone although they differ from the files. */
   async apply(request: ApplyRequest, options: ChangeOptions, call: CallOptions): Promise<ConfigRollout> {
     const { drift, ...written } = await this.#commands.apply(request, options, call);

@@ -37,7 +37,10 @@ test('a layer goes with its file, also the last of a namespace, and those of oth
   await apply(server, SHOP, { a: 'x: 1', 'a@prod': 'x: 2', b: 'x: 1' });
   await apply(server, BILLING, { c: 'x: 1', 'a@test': 'x: 3' });
 
-  assert.deepEqual(await apply(server, SHOP, { a: 'x: 1' }, { prune: true }), ['a@prod deleted', 'b@default deleted']);
+  assert.deepEqual(await apply(server, SHOP, { a: 'x: 1' }, { prune: true }), [
+    'a@prod deleted',
+    'b@default deleted',
+  ]);
   assert.deepEqual(await apply(server, undefined, { d: 'x: 1' }, { prune: true }), ['d@default written']);
   assert.deepEqual([await server.get('a@prod'), await server.get('a@test')], ['{"x":1}', '{"x":3}']);
   assert.deepEqual(await apply(server, SHOP, { a: 'x: 1', b: 'x: 1' }), ['b@default written']);
@@ -59,12 +62,20 @@ test('an edit by hand holds only its own layer, until the file agrees or overwri
   for (const name of ['a', 'c']) await server.set(name, '{"x":5}');
 
   const drift = ['a@default edited', 'c@default unfiled'];
-  assert.deepEqual(await apply(server, SHOP, { a: 'x: 1', b: 'x: 2' }, { dryRun: true }), ['b@default written', ...drift]);
+  assert.deepEqual(await apply(server, SHOP, { a: 'x: 1', b: 'x: 2' }, { dryRun: true }), [
+    'b@default written',
+    ...drift,
+  ]);
   assert.deepEqual(await apply(server, SHOP, { a: 'x: 1', b: 'x: 2' }), ['b@default written', ...drift]);
   assert.deepEqual([await server.get('a'), await server.get('b')], ['{"x":5}', '{"x":2}']);
 
-  assert.deepEqual(await apply(server, SHOP, { a: 'x: 5', b: 'x: 2' }), ['a@default written', 'c@default unfiled']);
-  assert.deepEqual(await apply(server, SHOP, { a: 'x: 5', b: 'x: 2' }, { overwrite: true }), ['c@default deleted']);
+  assert.deepEqual(await apply(server, SHOP, { a: 'x: 5', b: 'x: 2' }), [
+    'a@default written',
+    'c@default unfiled',
+  ]);
+  assert.deepEqual(await apply(server, SHOP, { a: 'x: 5', b: 'x: 2' }, { overwrite: true }), [
+    'c@default deleted',
+  ]);
 });
 
 test('a layer by hand is drift if the folder has its name and its namespace, and is never deleted', async () => {
@@ -86,7 +97,10 @@ test("another folder's layer is taken over only with overwrite", async () => {
   assert.deepEqual([await apply(server, BILLING, { a: 'x: 1' }), await apply(server, BILLING, {})], [[], []]);
 
   await apply(server, BILLING, { a: 'x: 1' }, { overwrite: true });
-  assert.deepEqual([await apply(server, SHOP, {}), await apply(server, BILLING, {})], [[], ['a@default deleted']]);
+  assert.deepEqual(
+    [await apply(server, SHOP, {}), await apply(server, BILLING, {})],
+    [[], ['a@default deleted']],
+  );
 });
 
 for (const former of [undefined, 'file://runner/tmp/1/config'])
@@ -96,7 +110,9 @@ for (const former of [undefined, 'file://runner/tmp/1/config'])
     await apply(server, former, { a: 'x: 1', b: 'x: 1', 'c@prod': 'x: 1' });
 
     for (let run = 0; run < 2; run++)
-      assert.deepEqual(await apply(server, SHOP, { a: 'x: 1', b: 'x: 1' }, { prune: true }), ['c@prod unclaimed']);
+      assert.deepEqual(await apply(server, SHOP, { a: 'x: 1', b: 'x: 1' }, { prune: true }), [
+        'c@prod unclaimed',
+      ]);
     await server.wait(server.configs.delete(toId('c@prod'), {}, OWN));
 
     assert.deepEqual(await apply(server, SHOP, { a: 'x: 1', b: 'x: 1' }), []);
@@ -104,7 +120,7 @@ for (const former of [undefined, 'file://runner/tmp/1/config'])
     assert.deepEqual([(await server.versions('a')).length, await server.get('db')], [1, '{"x":1}']);
   });
 
-test("drift confirms no guess of a secret, and neither does a diff of its namespaces", async () => {
+test('drift confirms no guess of a secret, and neither does a diff of its namespaces', async () => {
   const server = await startAlone((cluster) => withUsers(cluster, [['readwrite', 'config/', 'config0']]));
   const call = await login(server.cluster, server.member, 'ann');
   await server.set('db', '{"password":"hunter1"}', { secret: true });

@@ -119,6 +119,47 @@ test('a change that has ended cannot be ended otherwise, and belongs only to its
   await assert.rejects(end('promoted'), { code: 'CONFLICT' });
 });
 
+describe('a patch', () => {
+  const patch = ({ configs }: Server, body: string, options: ChangeOptions = {}) =>
+    configs.patch(toId('orders'), body, { ...DONE, every: 1, ...options }, OWN);
+
+  test('waits for the others of its layer, and has nothing of one that was refused', async () => {
+    const server = await startWithValue();
+    await addReader(server, 'a');
+
+    const bodies = ['{"a":12345678901234567890}', '{"rate":null,"b":1}', '[{"path":"c.d","value":"3"}]'];
+    const ends = await server.wait(Promise.all(bodies.map((body) => patch(server, body))));
+
+    assert.deepEqual(
+      ends.map((end) => toRolloutExitStatus(end)),
+      [0, 6, 0],
+    );
+    assert.equal(
+      (await server.get('orders'))?.replaceAll(/\s/g, ''),
+      '{"rate":1,"a":12345678901234567890,"c":{"d":3}}',
+    );
+  });
+
+  test('gives up behind a long trial, which a kill switch ends', async () => {
+    const server = await startWithValue();
+    await addReader(server, 'a');
+    await set(server, 'orders', '{"rate":2}', { every: '1h' });
+
+    await assert.rejects(server.wait(patch(server, '{"on":false}')), { code: 'CONFLICT' });
+    await server.wait(patch(server, '{"on":false}', { now: true, every: undefined }));
+    assert.deepEqual(JSON.parse((await server.get('orders')) ?? ''), { rate: 1, on: false });
+  });
+
+  test('is refused if it is malformed, or if its name does not exist', async () => {
+    const server = await startAlone();
+    await assert.rejects(server.wait(patch(server, '{"rate":1}')), { code: 'NOT_FOUND' });
+
+    await set(server, 'orders', '{"rate":1}');
+    for (const body of ['', 'rate=2', '{}', '5', '[{"path":"rate","valeu":"2"}]'])
+      await assert.rejects(server.wait(patch(server, body)), { code: 'BAD_REQUEST' }, body);
+  });
+});
+
 describe('a dry run', () => {
   const DRY_RUN = { dryRun: true };
   const listKeys = async ({ keys }: Server) => Object.keys(await keys('/muster-configs/'));
@@ -129,9 +170,15 @@ describe('a dry run', () => {
     const stored = await listKeys(server);
 
     const refused = await set(server, 'orders', '{"size":2}', DRY_RUN);
-    assert.deepEqual([refused.state, refused.attention[0]?.id, toRolloutExitStatus(refused)], ['refused', 'a', 6]);
+    assert.deepEqual(
+      [refused.state, refused.attention[0]?.id, toRolloutExitStatus(refused)],
+      ['refused', 'a', 6],
+    );
     const accepted = await set(server, 'orders', '{"rate":2}', DRY_RUN);
-    assert.deepEqual([accepted.state, accepted.readers.accepted, toRolloutExitStatus(accepted)], ['planned', 1, 0]);
+    assert.deepEqual(
+      [accepted.state, accepted.readers.accepted, toRolloutExitStatus(accepted)],
+      ['planned', 1, 0],
+    );
 
     assert.deepEqual([taken, await listKeys(server)], [['{"rate":1}'], stored]);
     assert.equal((await set(server, 'orders', '{"rate":3}')).layers[0]?.version, 2);
@@ -146,7 +193,10 @@ describe('a dry run', () => {
 
     assert.deepEqual([planned.readers.accepted, toRolloutExitStatus(planned)], [0, 1]);
     assert.match(planned.reason ?? '', /another change/);
-    assert.deepEqual([server.configs.table.getChange(id)?.progress.state, taken.at(-1)], ['trial', '{"rate":2}']);
+    assert.deepEqual(
+      [server.configs.table.getChange(id)?.progress.state, taken.at(-1)],
+      ['trial', '{"rate":2}'],
+    );
   });
 
   test('does not tell whether a secret would stay the same', async () => {

@@ -34,7 +34,16 @@ export function describeHiding({ name, ns, lane, readers, fields }: ConfigHiding
 }
 
 /** Says how a layer differs from the files of an `apply`. */
-export function describeDrift({ name, ns, lane, version, cause, by, for: actsFor, owner }: ConfigDrift): string {
+export function describeDrift({
+  name,
+  ns,
+  lane,
+  version,
+  cause,
+  by,
+  for: actsFor,
+  owner,
+}: ConfigDrift): string {
   const author = [by, actsFor].filter(Boolean).join(' for ');
   const causes = {
     edited: 'was edited by hand',

@@ -110,6 +110,10 @@ services:
   save('config/flags.json', '{"on":3}');
   await awaitOutput(up, /replaces an edit by hand[\s\S]*is applied: flags v3/);
   assert.equal(await ctl.config('get', 'flags'), '{"on":3}\n');
+
+  rmSync(join(project.cwd, 'config/flags.json'));
+  await awaitOutput(up, /is applied: flags deleted/);
+  assert.deepEqual((await ctl.config('list')).match(/^\w+/gm), ['NAME', 'job']);
 }
 
 async function useSharedRegistry(t: TestContext): Promise<void> {
@@ -267,7 +271,10 @@ async function nameMissingSource(t: TestContext): Promise<void> {
 
 describe('configs', { concurrency: true }, () => {
   it('up applies the named files of config/ at each save, and leaves all others alone', followFolder);
-  it('an edit by hand outlasts a start of up, and gives way to a save', keepEditByHand);
+  it(
+    'an edit by hand outlasts a start of up, and gives way to a save, and a layer goes with its file',
+    keepEditByHand,
+  );
   it(
     'a shared registry gets no file, a secret is not shown, and its file goes after kill -9',
     useSharedRegistry,

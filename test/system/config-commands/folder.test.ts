@@ -5,12 +5,20 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { connect, type MusterError } from '@muster/sdk';
 import { configs, send } from '@muster/sdk/admin';
-import { type Commands, createCommands, listPageSizes, startReaders, writeFiles } from '../../support/config-commands.ts';
+import {
+  type Commands,
+  createCommands,
+  listPageSizes,
+  startReaders,
+  writeFiles,
+} from '../../support/config-commands.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 
 /** Returns the folder `config` of a fresh clone. */
 function checkOut(repository: string, files: Record<string, string>): string {
-  const root = writeFiles({ '.git/config': `[remote "origin"]\n\turl = git@example.com:acme/${repository}.git\n` });
+  const root = writeFiles({
+    '.git/config': `[remote "origin"]\n\turl = git@example.com:acme/${repository}.git\n`,
+  });
   return writeFiles(files, join(root, 'config'));
 }
 
@@ -26,7 +34,10 @@ describe('a folder of configurations', { concurrency: 2 }, () => {
   const call = (path: string, init?: RequestInit) => fetch(`${muster.endpoints[0]}/v1/configs${path}`, init);
   const put = async (path: string, value: object) => {
     const headers = { prefer: 'wait', 'content-type': 'application/json' };
-    assert.equal((await call(`/${path}`, { method: 'PUT', body: JSON.stringify(value), headers })).status, 200);
+    assert.equal(
+      (await call(`/${path}`, { method: 'PUT', body: JSON.stringify(value), headers })).status,
+      200,
+    );
   };
   const read = async (path: string) => (await call(`/${path}`)).json();
 
@@ -52,7 +63,11 @@ describe('a folder of configurations', { concurrency: 2 }, () => {
     for (const ns of ['east', 'default']) await ctl.config('apply', flat, `--namespace=${ns}`);
     assert.equal((await call('/mail?ns=east&source=true')).status, 200);
 
-    const nested = writeFiles({ 'fax.yaml': 'rate: 1', 'east/fax.yaml': 'rate: 2', 'east/telex.yaml': 'rate: 2' });
+    const nested = writeFiles({
+      'fax.yaml': 'rate: 1',
+      'east/fax.yaml': 'rate: 2',
+      'east/telex.yaml': 'rate: 2',
+    });
     await ctl.config('apply', nested);
     rmSync(join(nested, 'east/fax.yaml'));
     await ctl.config('apply', join(nested, 'east'), '--namespace=east');
@@ -60,7 +75,11 @@ describe('a folder of configurations', { concurrency: 2 }, () => {
   });
 
   test('publishes the other files, and fails for each layer that was written by hand', async () => {
-    const folder = writeFiles({ 'cart.yaml': 'on: true', 'search.yaml': 'depth: 1', 'live/ads.yaml': 'rate: 1' });
+    const folder = writeFiles({
+      'cart.yaml': 'on: true',
+      'search.yaml': 'depth: 1',
+      'live/ads.yaml': 'rate: 1',
+    });
     await ctl.config('apply', folder);
     await put('cart?ns=live&now=true', { on: false });
     await put('search?by=ann', { depth: 2 });
@@ -78,18 +97,25 @@ describe('a folder of configurations', { concurrency: 2 }, () => {
     const client = connect({ endpoints: [...muster.endpoints] });
     t.after(() => client.close());
     await send(client, configs.set({ name: 'flags' }, { text: '1' }));
-    const toFiles = (text: string) => ['flags', 'limits'].map((name) => ({ name, format: 'json', text }) as const);
+    const toFiles = (text: string) =>
+      ['flags', 'limits'].map((name) => ({ name, format: 'json', text }) as const);
 
     const body = JSON.stringify({ files: toFiles('2') });
     const headers = { prefer: 'wait', 'content-type': 'application/json' };
     const response = await call('', { method: 'POST', body, headers });
-    assert.partialDeepStrictEqual(await response.json(), { status: 409, layers: [{ name: 'flags', cause: 'edited' }] });
+    assert.partialDeepStrictEqual(await response.json(), {
+      status: 409,
+      layers: [{ name: 'flags', cause: 'edited' }],
+    });
     assert.equal(await read('limits'), 2);
 
-    await assert.rejects(send(client, configs.apply({ files: toFiles('3'), owner: 'ops' })), (error: MusterError) => {
-      assert.partialDeepStrictEqual(error.problem, { code: 'CONFLICT', rollout: { state: 'promoted' } });
-      return true;
-    });
+    await assert.rejects(
+      send(client, configs.apply({ files: toFiles('3'), owner: 'ops' })),
+      (error: MusterError) => {
+        assert.partialDeepStrictEqual(error.problem, { code: 'CONFLICT', rollout: { state: 'promoted' } });
+        return true;
+      },
+    );
     assert.deepEqual([await read('flags'), await read('limits')], [1, 3]);
   });
 
@@ -99,7 +125,10 @@ describe('a folder of configurations', { concurrency: 2 }, () => {
     const readers = await startReaders(t, muster.endpoints.slice(1), { name: 'pages', count: 1 });
 
     writeFiles({ 'pages.yaml': 'pageSize: many' }, folder);
-    assert.match(await ctl.fail(6, ['apply', folder, '--dry-run']), /instance pages-1 of pages refuses it: pageSize/);
+    assert.match(
+      await ctl.fail(6, ['apply', folder, '--dry-run']),
+      /instance pages-1 of pages refuses it: pageSize/,
+    );
     writeFiles({ 'pages.yaml': 'pageSize: 20' }, folder);
     assert.match((await ctl.succeed(['apply', folder, '--dry-run'])).stderr, /Accepted by 1 of 1 reader/);
 
@@ -115,6 +144,40 @@ describe('a folder of configurations', { concurrency: 2 }, () => {
     assert.match(hints[0], /till-prod\.yml .* move it to .*\/prod\/till\.yml$/);
   });
 
+  test('two patches at once both stand, and keep the spelling and the comments', async () => {
+    await ctl.succeed(['set', 'disk', '--format=yaml'], {
+      input: '# For all\nmode: 0640\nsize: 1\nold: 1\n',
+    });
+    await Promise.all([
+      ctl.config('patch', 'disk', 'size=2', '--remove=old'),
+      createCommands(muster.endpoints.slice(1)).config('patch', 'disk', 'debug=off'),
+    ]);
+    assert.equal(
+      await (await call('/disk?source=true')).text(),
+      '# For all\nmode: 0640\nsize: 2\ndebug: off\n',
+    );
+
+    await call('/disk?ns=prod', { method: 'PATCH', body: '{"size":3}', headers: { prefer: 'wait' } });
+    assert.equal(await (await call('/disk?ns=prod&source=true')).text(), 'size: 3\n');
+    assert.match(await ctl.fail(128, ['patch', 'disk', 'size=']), /size has no value/);
+  });
+
+  test('an empty text and conflict markers are refused, and erase nothing', async () => {
+    await put('kept', { a: 1 });
+    const folder = writeFiles({
+      'kept.yaml': '',
+      'prod/kept.properties': '<<<<<<< HEAD\na=1\n=======\na=2\n>>>>>>> fix\n',
+    });
+
+    assert.match(
+      await ctl.fail(3, ['apply', folder, '--overwrite']),
+      /kept\.yaml: .*empty.*kept\.properties: line 1: .*conflict/s,
+    );
+    assert.match(await ctl.fail(3, ['set', 'kept', '--format=env'], { input: '\n' }), /empty/);
+    assert.equal((await call('/kept?format=text', { method: 'PUT', body: '' })).status, 400);
+    assert.deepEqual(await read('kept'), { a: 1 });
+  });
+
   test('--if-version stops the slower writer, diff compares namespaces, and rollback undoes a creation', async () => {
     await put('stock?ifVersion=0', { min: 1, max: 5 });
     await put('stock?ns=prod', { max: 9 });
@@ -125,6 +188,9 @@ describe('a folder of configurations', { concurrency: 2 }, () => {
     assert.equal((await call('/stock/diff?from=1&to=prod')).status, 400);
 
     const undone = await ctl.config('rollback', 'stock', '--namespace=prod', '--if-version=1');
-    assert.deepEqual([undone, await read('stock?ns=prod')], ['stock in namespace prod is deleted\n', { min: 1, max: 5 }]);
+    assert.deepEqual(
+      [undone, await read('stock?ns=prod')],
+      ['stock in namespace prod is deleted\n', { min: 1, max: 5 }],
+    );
   });
 });

@@ -69,6 +69,7 @@ const ROWS: readonly Row[] = [
   [`DELETE ${INSTANCE}/override`, 403, 204],
   [`DELETE ${INSTANCE}`, 403, 204],
   ['PUT /v1/configs/c', 403, 200, { rate: 1 }],
+  ['PATCH /v1/configs/c', 403, 200, { rate: 2 }],
   ['POST /v1/configs', 403, 200, { files: [{ name: 'c', format: 'json', text: '{}' }], overwrite: true }],
   ['GET /v1/configs/c', 403, 200],
   ['GET /v1/configs/c?source=true', 403, 200],

@@ -79,7 +79,13 @@ export type Progress = {
 };
 
 /** A dry run is an offer that never goes further. */
-export const DRY_RUN_PROGRESS: Progress = { state: 'offered', plan: { steps: [], every: 0 }, changedAtMs: 0, step: 0, trial: [] };
+export const DRY_RUN_PROGRESS: Progress = {
+  state: 'offered',
+  plan: { steps: [], every: 0 },
+  changedAtMs: 0,
+  step: 0,
+  trial: [],
+};
 
 export const isOpen = ({ state }: Progress) => state === 'offered' || state === 'trial';
 

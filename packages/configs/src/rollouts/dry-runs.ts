@@ -19,7 +19,9 @@ import { advanceTiming, listWaits, type Timing } from './waits.ts';
 const ANSWER_MS = 100_000;
 
 /** What the readers have said about a dry run. */
-type Answers = Partial<Pick<ConfigRollout, 'state' | 'reason' | 'readers' | 'attention' | 'unknown' | 'ignored'>>;
+type Answers = Partial<
+  Pick<ConfigRollout, 'state' | 'reason' | 'readers' | 'attention' | 'unknown' | 'ignored'>
+>;
 
 export class DryRuns {
   readonly #parts: StoreParts;
@@ -45,7 +47,11 @@ export class DryRuns {
     }
   }
 
-  async #awaitAnswers(proposal: Proposal, call: CallOptions, signal: AbortSignal | undefined): Promise<Situation> {
+  async #awaitAnswers(
+    proposal: Proposal,
+    call: CallOptions,
+    signal: AbortSignal | undefined,
+  ): Promise<Situation> {
     const { clock } = this.#parts.store;
     const endMs = clock.nowMs() + ANSWER_MS;
 

@@ -10,6 +10,7 @@ import { noSuchLayer, readHistory } from './history.ts';
 import { describeLayer, type LayerId, toLayerId, toLayerKey } from './layer-id.ts';
 import { cut } from './own-store.ts';
 import type { PlainKeys, StoreParts } from './parts.ts';
+import { createPatcher, writeInTurn } from './patches.ts';
 import { type Change, signVersions, type Version } from './records.ts';
 import type { Draft } from './writer.ts';
 
@@ -80,6 +81,29 @@ export class ConfigCommands {
     const file = { ...id, format, ...content, ...(secret !== undefined && { secret }) };
     const edits = await parseFiles([file], this.#parts.worker, call);
     return this.#write({ action: 'set', ids: [id], listEdits: () => edits }, options, call);
+  }
+
+  /** Waits for the end of the layer's open change, unless it is a kill switch and that change is none. The signal ends the wait. */
+  async patch(
+    id: LayerId,
+    patch: string,
+    options: WriteOptions,
+    call: CallOptions,
+    signal?: AbortSignal,
+  ): Promise<Written> {
+    const { now, dryRun, precondition } = options;
+    await this.#parts.access.checkPublish([id], call);
+
+    const patchLayer = createPatcher(this.#parts, id, patch, call);
+    const mayWait = !dryRun && !precondition;
+    const yieldsTo = ({ progress }: Change): boolean => mayWait && (!now || progress.plan.now === true);
+    return writeInTurn(this.#parts, id, { yieldsTo, signal }, (requireFree) => {
+      const listEdits = (): Promise<Edit[]> => {
+        requireFree();
+        return patchLayer();
+      };
+      return this.#write({ action: 'patch', ids: [id], listEdits }, options, call);
+    });
   }
 
   /** Leaves the layers alone that somebody else has written, and lists them as `drift`. */

@@ -30,6 +30,8 @@ export async function diffNamespaces(
   const isHidden = permissions.includes(false);
 
   const [former, latter] = await Promise.all([texts.loadLayers(before), texts.loadLayers(after)]);
-  const compared = await worker.run(call, 'compare', former, latter, { shows: isHidden ? 'names' : 'values' });
+  const compared = await worker.run(call, 'compare', former, latter, {
+    shows: isHidden ? 'names' : 'values',
+  });
   return { ...numbers, ...(isHidden && { hidden: true }), ...compared };
 }

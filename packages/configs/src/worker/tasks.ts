@@ -8,6 +8,7 @@ import { checkStacks, deliver, parseConfig, type StackedLayer, type Target } fro
 import { parseBinary } from './binary.ts';
 import { compare, findOrigins, sampleOverrides, summarize } from './comparisons.ts';
 import { hashSource, hashValue } from './hashes.ts';
+import { patch } from './patch.ts';
 import { readStoredValue } from './stored-value.ts';
 
 export const TASKS = {
@@ -15,6 +16,7 @@ export const TASKS = {
   isJson: (text: string) => orElse(() => JSON.parse(text), undefined) !== undefined,
   parse,
   parseBinary,
+  patch,
   merge,
   checkStacks,
   compare,

@@ -783,7 +783,12 @@ export interface paths {
         delete: operations["deleteConfig"];
         options?: never;
         head?: never;
-        patch?: never;
+        /**
+         * Change fields of a layer, and keep the rest of its text
+         * @description A missing layer is created, in the format of the one beneath it. While another change of the layer is under way, the
+         *     request waits for its end, and gets 409 after 100 s. With `now` it ends a change that has a trial instead.
+         */
+        patch: operations["patchConfig"];
         trace?: never;
     };
     "/v1/configs/{name}/versions": {
@@ -2448,6 +2453,15 @@ export interface components {
             /** @description Works like the request's `overwrite`, for this file. By default the request decides. */
             overwrite?: boolean;
         };
+        /** @description Sets or removes one field of a layer's text. */
+        ConfigFieldEdit: {
+            /** @description The field's path, such as `limits.rate` or `hosts[0]`. */
+            path: string;
+            /** @description The value as it is spelled in the layer's format, such as `30`, `off` or `[a, b]`. By default the field is removed. */
+            value?: string;
+        };
+        /** @description A JSON merge patch (RFC 7396), in which `null` removes a field, or a list of edits. */
+        ConfigPatch: components["schemas"]["JsonObject"] | components["schemas"]["ConfigFieldEdit"][];
         /** @description Many layers that are written as one change. */
         ConfigApply: {
             /** @description The layers. */
@@ -5697,6 +5711,85 @@ export interface operations {
             409: components["responses"]["Problem"];
             410: components["responses"]["Problem"];
             412: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            422: components["responses"]["Problem"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            501: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+            507: components["responses"]["Problem"];
+        };
+    };
+    patchConfig: {
+        parameters: {
+            query?: {
+                /** @description The namespace of the layer, or of the reader. The default is `default`. */
+                ns?: components["parameters"]["configNs"];
+                /** @description The lane of the layer, or of the reader. By default there is none. */
+                lane?: components["parameters"]["configLane"];
+                /** @description Why the change is made. The history shows it. */
+                note?: components["parameters"]["changeNote"];
+                /** @description For whom the login acts. The login remains the author. */
+                by?: components["parameters"]["changeBy"];
+                /** @description Skips the trial, as for a kill switch. Readers can still refuse the value. If a higher layer hides it from a running reader, the change stands, but gets 409 `CONFIG_UNCONFIRMED`. */
+                now?: components["parameters"]["changeNow"];
+                /** @description Overrules the readers' refusals. */
+                force?: components["parameters"]["changeForce"];
+                /** @description The rising shares of each service's instances that try the value, in per cent. By default there is one small step. */
+                steps?: components["parameters"]["changeSteps"];
+                /** @description How long a step of the trial lasts. The default is `10s`. */
+                every?: components["parameters"]["changeEvery"];
+                /** @description The change is promoted only if the instances on trial were seen to get this many calls together. By default an idle service holds nothing, and with 0 neither does a busy one whose calls nobody counts. */
+                minCalls?: components["parameters"]["changeMinCalls"];
+                /** @description Changes nothing, and says what readers would get. Unless `force` is set, the response waits for the running readers to check the value, and is a 422 if one refuses it. */
+                dryRun?: components["parameters"]["changeDryRun"];
+                /** @description The write gets 412 unless the layer is at this version, or with 0 does not exist, and has no change under way. */
+                ifVersion?: components["parameters"]["changeIfVersion"];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+                /** @description By default the response waits until the readers have answered the offer. With `wait`, or `wait=30` (seconds), it waits until the change is done, and with `respond-async` not at all. */
+                Prefer?: components["parameters"]["changePrefer"];
+                /** @description ETags, or `*`. */
+                "If-Match"?: components["parameters"]["ifMatch"];
+                /** @description ETags, or `*`. */
+                "If-None-Match"?: components["parameters"]["ifNoneMatch"];
+            };
+            path: {
+                /** @description The configuration's name. A `/` in it is sent as `%2F`. */
+                name: components["parameters"]["configName"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "limits": {
+                 *         "rate": 30
+                 *       }
+                 *     }
+                 */
+                "application/json": components["schemas"]["ConfigPatch"];
+            };
+        };
+        responses: {
+            200: components["responses"]["ConfigChangeDone"];
+            202: components["responses"]["ConfigChangeUnderWay"];
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            404: components["responses"]["Problem"];
+            409: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            412: components["responses"]["Problem"];
+            413: components["responses"]["Problem"];
+            415: components["responses"]["Problem"];
             421: components["responses"]["Misdirected"];
             422: components["responses"]["Problem"];
             429: components["responses"]["Problem"];

@@ -89,7 +89,9 @@ export function requireSuccess(rollout: ConfigRollout, goal: 'rolled-back' | und
   const exitStatus = toRolloutExitStatus(rollout, goal);
   if (exitStatus === 0) return;
 
-  const shortfall = rollout.drift ? { code: 'CONFLICT', layers: rollout.drift } : { code: 'CONFIG_UNCONFIRMED' };
+  const shortfall = rollout.drift
+    ? { code: 'CONFLICT', layers: rollout.drift }
+    : { code: 'CONFIG_UNCONFIRMED' };
   const refusal = exitStatus === 6 ? { code: 'CONFIG_REFUSED', status: 422 } : { ...shortfall, status: 409 };
   throw MusterError.fromProblem({ ...refusal, detail: describeRolloutFailure(rollout, goal), rollout });
 }

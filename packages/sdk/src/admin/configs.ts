@@ -6,6 +6,7 @@ import type {
   ConfigHistory,
   ConfigList,
   ConfigOrigins,
+  ConfigPatch,
   ConfigReaderList,
   ConfigRollout,
 } from '@muster/contract';
@@ -147,6 +148,21 @@ export const configs = {
   set(layer: Layer, source: Source, options: ChangeOptions & Conditions = {}): ApiRequest<ConfigRollout> {
     const { text, format = typeof text === 'string' ? 'json' : 'binary', secret } = source;
     return change({ method: 'PUT', ...locate(layer, '', { format, secret }), body: text }, options);
+  },
+
+  /**
+   * Changes fields of one layer, and keeps the rest of its text. It first waits for the end of a change of the layer that is under way.
+   *
+   * @example
+   * configs.patch({ name: 'orders' }, { limits: { rate: 30 }, banner: null });
+   * configs.patch({ name: 'orders' }, [{ path: 'mode', value: '0640' }]);
+   */
+  patch(
+    layer: Layer,
+    patch: ConfigPatch,
+    options: ChangeOptions & Conditions = {},
+  ): ApiRequest<ConfigRollout> {
+    return change({ method: 'PATCH', ...locate(layer), body: patch }, options);
   },
 
   /**

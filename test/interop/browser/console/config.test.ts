@@ -30,6 +30,7 @@ describe('configurations in the console', NEEDS_CHROMIUM, () => {
 
   test('layers are made, and the merged value names the layer of each field', layers);
   test('a mistake and a faster colleague lose no text, and a rollback shows its change first', editing);
+  test('a patch makes a layer, a diff compares it, and a rollback undoes it', dailyEdits);
   test('the differences show a change at the end of a long line', longLines);
   test("a change shows its steps and each reader's answer", rollout);
   test('an operator replaces a secret without seeing it', secret);
@@ -109,6 +110,29 @@ async function editing(): Promise<void> {
   await button('Restore').click();
   await submit('Roll back');
   assert.deepEqual(await get('search'), { depth: 3 });
+}
+
+async function dailyEdits(): Promise<void> {
+  await set('mail', 'rate: 1\nhost: a\n');
+  await set('mail', 'host: b\n', '&ns=staging');
+  await go('#/config/mail?ns=prod');
+  await button('Patch').click();
+  await dialog().getByLabel('Field').fill('rate');
+  await dialog().getByLabel('Value').fill('30');
+  await submit('Patch');
+  await row('Merged value', 'rate 30 prod').waitFor();
+
+  await card('Diff').getByLabel('From').selectOption({ label: 'staging' });
+  await card('Diff').getByLabel(/^To/).selectOption({ label: 'prod' });
+  await row('Diff', 'rate 1 30').waitFor();
+  await row('Diff', 'host "b" "a"').waitFor();
+  await checkView(page, 'config-diff');
+
+  await button('Roll back').click();
+  await dialog().getByText('this deletes it').waitFor();
+  await submit('Roll back');
+  await row('Diff', 'rate 1 30').waitFor({ state: 'detached' });
+  assert.deepEqual(await get('mail', '?ns=prod'), { rate: 1, host: 'a' });
 }
 
 async function longLines(): Promise<void> {

@@ -220,6 +220,7 @@ export const V1_ROWS: Readonly<Record<keyof OpenApiOperations, Row<HttpRequest>>
     write: [`GET ${PAGE}?source=true`, `GET ${PAGE}?version=1`],
   },
   putConfig: { write: [[`PUT ${PAGE}`, {}]] },
+  patchConfig: { write: [[`PATCH ${PAGE}`, { rate: 1 }]] },
   deleteConfig: { write: [`DELETE ${PAGE}`] },
   listConfigVersions: { write: [`GET ${PAGE}/versions`] },
   diffConfig: { write: [`GET ${PAGE}/diff`] },

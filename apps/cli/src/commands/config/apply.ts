@@ -15,7 +15,8 @@ import { readConfigFolder } from './folder.ts';
 import { readScope } from './layer.ts';
 import { nameOwner } from './owner.ts';
 
-const USUAL_NAMESPACES = /^(dev|development|local|test|testing|qa|uat|stage|staging|preprod|prod|production)$/i;
+const USUAL_NAMESPACES =
+  /^(dev|development|local|test|testing|qa|uat|stage|staging|preprod|prod|production)$/i;
 const HINTS_MAX = 10;
 
 type File = Layer & { readonly file: string };

@@ -6,6 +6,7 @@ import {
   GET_FLAGS,
   LAYER_FLAGS,
   LIST_FLAGS,
+  PATCH_FLAGS,
   ROLLBACK_FLAGS,
   SET_FLAGS,
   STATUS_FLAGS,
@@ -72,6 +73,17 @@ export const CONFIG: Group = {
       flags: LIST_FLAGS,
       formats: LIST_FORMATS,
       run: async (call) => (await import('./status.ts')).showList(call),
+    }),
+    verb({
+      name: 'patch',
+      summary: 'Changes fields of a layer, and keeps the rest of its text',
+      usage: 'NAME PATH=VALUE...',
+      description:
+        "A value is spelled as in the layer's format, as in limits.rate=30. " +
+        `The command first waits for the end of a change of the layer that is under way. ${EXIT_STATUS}`,
+      flags: PATCH_FLAGS,
+      formats: FORMATS,
+      run: async (call) => (await import('./write.ts')).patchConfig(call),
     }),
     verb({
       name: 'rollback',

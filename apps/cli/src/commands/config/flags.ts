@@ -61,6 +61,8 @@ export const SET_FLAGS = {
   secret: secrecy('let only its services and admins read the values, in all layers'),
 };
 
+export const PATCH_FLAGS = { ...EDIT_FLAGS, remove: strings('The paths of fields to remove from the layer') };
+
 export const APPLY_FLAGS = {
   ...TRIAL_FLAGS,
   secret: secrecy('make all configurations of the folder secrets'),

@@ -27,10 +27,13 @@ const TROUBLES: Readonly<Partial<Record<ConfigReader['state'], string>>> = {
 };
 
 const REMEDIES: Readonly<Record<ConfigDrift['cause'], string>> = {
-  edited: 'See an edit with config history and config diff. Put it into the file, or add --overwrite to undo it',
-  foreign: 'Keep a file in only one folder. If this folder has moved, or is to take the layer over, add --overwrite once',
+  edited:
+    'See an edit with config history and config diff. Put it into the file, or add --overwrite to undo it',
+  foreign:
+    'Keep a file in only one folder. If this folder has moved, or is to take the layer over, add --overwrite once',
   unfiled: 'Give a layer that is to stay a file, and remove any other with config delete',
-  unclaimed: "If you have removed a layer's file, run config delete. If another folder has the file, apply that with an --owner of its own",
+  unclaimed:
+    "If you have removed a layer's file, run config delete. If another folder has the file, apply that with an --owner of its own",
 };
 
 /** Throws a `Failure` unless the change has reached `goal`, and all readers with it. */

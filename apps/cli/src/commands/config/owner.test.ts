@@ -23,7 +23,11 @@ test('all clones of a repository give a folder one name, which has no credential
     'git@example.com:acme/shop.git',
     'ssh://git@example.com:2222/acme/shop.git/',
   ])
-    assert.equal(nameOwner(join(checkOut(origin), 'deploy/config/')), 'example.com/acme/shop/deploy/config', origin);
+    assert.equal(
+      nameOwner(join(checkOut(origin), 'deploy/config/')),
+      'example.com/acme/shop/deploy/config',
+      origin,
+    );
 });
 
 test('a worktree has the name of its clone', () => {
@@ -38,7 +42,10 @@ test('a worktree has the name of its clone', () => {
 
 test('without a remote origin, the name has the host', () => {
   const name = `file://${hostname()}/srv/shop/config`;
-  assert.deepEqual([nameOwner('/srv/shop/config'), nameOwner(join(checkOut('/srv/shop/.git'), 'config'))], [name, name]);
+  assert.deepEqual(
+    [nameOwner('/srv/shop/config'), nameOwner(join(checkOut('/srv/shop/.git'), 'config'))],
+    [name, name],
+  );
 });
 
 test("a namespace's subfolder is a part of its folder, and a folder for another namespace is not", () => {

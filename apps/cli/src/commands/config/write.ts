@@ -1,7 +1,7 @@
-/** `config set`, `rollback` and `delete`. Each starts a change of one layer, follows it, and prints its result. */
+/** `config set`, `patch`, `rollback` and `delete`. Each starts a change of one layer, follows it, and prints its result. */
 
 import { printable } from '@muster/base';
-import type { ConfigChangedLayer, ConfigRollout } from '@muster/contract';
+import type { ConfigChangedLayer, ConfigFieldEdit, ConfigRollout } from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
 import type { Call, Run } from '../../parser/command.ts';
 import { describeScope, type Layer, nameLayer } from '../../print/config-words.ts';
@@ -9,9 +9,12 @@ import type { View } from '../../print/printer.ts';
 import { badArgs } from '../../process/failure.ts';
 import { openRegistry } from '../service/service.ts';
 import { finishChange, readChangeOptions, readTrialOptions, startChange } from './change.ts';
-import type { DELETE_FLAGS, ROLLBACK_FLAGS, SET_FLAGS } from './flags.ts';
+import type { DELETE_FLAGS, PATCH_FLAGS, ROLLBACK_FLAGS, SET_FLAGS } from './flags.ts';
 import { readConfigInput } from './input.ts';
 import { parseVersion, readLayer, sendAbout } from './layer.ts';
+
+/** A quoted name within a path may have an equals sign. */
+const ASSIGNMENT = /^((?:[^="]|"(?:[^"\\]|\\.)*")+)=(.*)$/s;
 
 export const setConfig: Run<typeof SET_FLAGS> = async (call) => {
   const layer = readLayer(call, 'set', 2);
@@ -25,6 +28,32 @@ export const setConfig: Run<typeof SET_FLAGS> = async (call) => {
   if (first.state === 'unchanged') call.io.err(`Nothing to change in ${describeScope(layer)}\n`);
   await finishChange(call, registry, first, (rollout) => toLayerView(layer, rollout));
 };
+
+export const patchConfig: Run<typeof PATCH_FLAGS> = async (call) => {
+  const layer = readLayer(call, 'patch', Number.POSITIVE_INFINITY);
+  const options = { ...(await readTrialOptions(call)), ...readCondition(call) };
+  const edits = [...call.args.slice(1).map(parseAssignment), ...call.flags.remove.map((path) => ({ path }))];
+  if (edits.length === 0) throw badArgs('config patch needs a field such as limits.rate=30, or --remove');
+
+  const registry = await openRegistry(call);
+  const first = await startChange(
+    sendAbout(registry, layer, configs.patch(layer, edits, options)),
+    nameLayer(layer),
+  );
+  await finishChange(call, registry, first, (rollout) => toLayerView(layer, rollout));
+};
+
+/** The messages quote no value, which may be a secret's. */
+function parseAssignment(text: string, at: number): ConfigFieldEdit {
+  const [, path, value] = ASSIGNMENT.exec(text) ?? [];
+  if (path === undefined || value === undefined)
+    throw badArgs(`field ${at + 1}: expected PATH=VALUE, such as limits.rate=30`);
+
+  // A variable that is not set leaves nothing behind the sign.
+  if (value.trim() === '')
+    throw badArgs(`${path} has no value: write '${path}=""' for an empty text, or --remove ${path}`);
+  return { path, value };
+}
 
 export const deleteConfig: Run<typeof DELETE_FLAGS> = async (call) => {
   const layer = readLayer(call, 'delete');

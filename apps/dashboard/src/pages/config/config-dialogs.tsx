@@ -153,6 +153,43 @@ export function EditLayer(props: WriteProps & { readonly known: ConfigSummary | 
   );
 }
 
+/** Keeps what others write into other fields meanwhile, so it needs no condition. */
+export function PatchLayer({ layer, onClose }: Omit<WriteProps, 'now'>) {
+  const [path, setPath] = useState('');
+  const [value, setValue] = useState('');
+  const [isRemoval, setIsRemoval] = useState(false);
+  const [trial, trialFields] = useTrial();
+  const [said, noteFields] = useNote();
+
+  const request = () => {
+    if (path.trim() === '') return new Error('The field is missing.');
+    if (!isRemoval && value.trim() === '')
+      return new Error('The value is missing. Write "" for an empty text.');
+    if (trial instanceof Error) return trial;
+    return configs.patch(layer, [{ path: path.trim(), ...(!isRemoval && { value }) }], { ...said, ...trial });
+  };
+  return (
+    <ActionDialog
+      title={`Patch ${label(nameLayer(layer))}`}
+      verb="Patch"
+      request={request}
+      onDone={(body) => rememberVersion(layer, body)}
+      onClose={onClose}
+    >
+      <p>This changes one field, and keeps the rest of the text.</p>
+      <div class="fields">
+        <Field label="Field" name="path" placeholder="limits.rate" value={path} onText={setPath} />
+        {!isRemoval && (
+          <Field label="Value" name="value" placeholder="As in the text" value={value} onText={setValue} />
+        )}
+      </div>
+      <Checkbox text="Remove it from this layer" isOn={isRemoval} onChange={setIsRemoval} />
+      {noteFields}
+      {trialFields}
+    </ActionDialog>
+  );
+}
+
 export function DeleteLayer(props: WriteProps) {
   const { layer, now, onClose } = props;
   const [said, noteFields] = useNote();

@@ -11,7 +11,7 @@ import { configHref, href, route, setQuery } from '../../ui/location.ts';
 import { EmptyCard, Loaded } from '../../ui/states.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
 import { ValueCard } from '../../values/value.tsx';
-import { DeleteLayer, EditLayer, RollBack } from './config-dialogs.tsx';
+import { DeleteLayer, EditLayer, PatchLayer, RollBack } from './config-dialogs.tsx';
 import { History } from './history.tsx';
 import {
   ifMissing,
@@ -33,7 +33,7 @@ import { When } from './when.tsx';
 const SUMMARY_EVERY_MS = 1000;
 
 /** A number stands for the dialog that restores this version. */
-type OpenDialog = 'rollback' | 'delete' | 'layer' | number;
+type OpenDialog = 'patch' | 'rollback' | 'delete' | 'layer' | number;
 
 export function ConfigPage({ layer }: { readonly layer: Layer }) {
   const summary = usePolled((signal) => loadSummary(layer.name, signal), [], SUMMARY_EVERY_MS);
@@ -49,6 +49,7 @@ export function ConfigPage({ layer }: { readonly layer: Layer }) {
   const [dialog, open] = useState<OpenDialog>();
   const close = () => open(undefined);
   const mayChange = mayPublish(layer) && source.data !== undefined;
+  const hasFields = origins.data?.values.some(({ path }) => path !== '');
   const offer = (name: OpenDialog, text: string) => (
     <button type="button" onClick={() => open(name)}>
       {text}
@@ -67,6 +68,7 @@ export function ConfigPage({ layer }: { readonly layer: Layer }) {
           </button>
         )}
         {mayChange && own && offer('rollback', 'Roll back')}
+        {mayChange && hasFields && offer('patch', 'Patch')}
         {mayChange && own && offer('delete', 'Delete')}
       </PageTitle>
       <div class="columns">
@@ -101,6 +103,7 @@ export function ConfigPage({ layer }: { readonly layer: Layer }) {
         <RollBack layer={layer} now={source.data} version={dialog} onClose={close} />
       )}
       {dialog === 'delete' && source.data && <DeleteLayer layer={layer} now={source.data} onClose={close} />}
+      {dialog === 'patch' && <PatchLayer layer={layer} onClose={close} />}
       {dialog === 'layer' && <NewLayer name={layer.name} onClose={close} />}
     </>
   );

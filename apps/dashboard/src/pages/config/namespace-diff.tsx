@@ -58,7 +58,13 @@ function Differences({ layer, layers, from, to }: Props & { readonly from: strin
     <Loaded resource={useLoaded(load, [from, to], [JSON.stringify(layers)])} what="the differences">
       {({ differences, more }) => (
         <>
-          <Table label="Diff" columns={COLUMNS} rows={differences} getKey={({ path }) => path} empty="No field differs" />
+          <Table
+            label="Diff"
+            columns={COLUMNS}
+            rows={differences}
+            getKey={({ path }) => path}
+            empty="No field differs"
+          />
           {more !== undefined && <p class="muted">{more} more fields differ.</p>}
         </>
       )}

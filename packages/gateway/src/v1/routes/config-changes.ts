@@ -43,6 +43,15 @@ export const CONFIG_CHANGE_HANDLERS = {
       context.configs.set({ ...id, format, text, secret }, { ...options, precondition }, request.call),
     );
   },
+  async patchConfig(context, request) {
+    const id = parseLayer(request);
+    const precondition = parsePrecondition(request, id);
+    const patch = decodeBody(await request.bytes());
+
+    return write(context, request, (options) =>
+      context.configs.patch(id, patch, { ...options, precondition }, request.call),
+    );
+  },
   applyConfigs,
   deleteConfig(context, request) {
     const id = parseLayer(request);

@@ -38,7 +38,8 @@ function diffConfig({ configs }: V1Context, request: V1Request<'diffConfig'>): P
   const to = parseSide(id.name, request.query.to);
 
   if (typeof from !== 'object' && typeof to !== 'object') return configs.diff(id, { from, to }, request.call);
-  if (typeof from !== 'number' && typeof to !== 'number') return configs.diffNamespaces(from ?? id, to ?? id, request.call);
+  if (typeof from !== 'number' && typeof to !== 'number')
+    return configs.diffNamespaces(from ?? id, to ?? id, request.call);
   throw badRequest('query: from and to must both be versions, or both be namespaces');
 }
 
