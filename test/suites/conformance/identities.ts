@@ -295,7 +295,7 @@ export function testIdentities(
       email_verified: true,
       groups: ['viewer', 'operator'],
     });
-    assert.equal((await ask(operator, ['PUT /v1/kv/config/shop', { on: true }])).status, 200);
+    assert.equal((await ask(operator, ['PUT /v1/configs/shop', { on: true }])).status, 200);
     const logins = {
       c: { tls: issue('shop') },
       t: { tls: anonymous, auth: { token: await issuer.sign({ sub: 'shop' }) } },

@@ -213,11 +213,10 @@ export function configSuite(startCluster: StartCluster): void {
         said.push(error.message);
         return error.code === 'CONFIG_REFUSED';
       });
-      for (const text of ['{ "password": hunter2 }', '{ "password": "hunter2" }']) {
-        const bad = refused(config);
-        await write(name, text);
-        said.push(await bad);
-      }
+      await write(name, '{ "password": hunter2 }').then(assert.ifError, (error) => said.push(error.message));
+      const bad = refused(config);
+      await write(name, '{ "password": "hunter2" }');
+      said.push(await bad);
       await write(`${name}-new`, '{ "password": "hunter2" }');
       await muster.config(`${name}-new`, schema).then(assert.ifError, (error) => said.push(error.stack));
     }
