@@ -149,6 +149,27 @@ test('publishing a plain key keeps what it held, and frees it from its lease', a
   assert.deepEqual(await listTexts(server, 'other'), ['1 replaced 1', '2 promoted 2']);
 });
 
+test('a plain key that is published as a secret is gone when the change is done', async () => {
+  const server = await startAlone();
+  await server.put('config/db', '"hunter2"');
+
+  await server.set('db', '"hunter2"', { secret: true });
+
+  assert.deepEqual(
+    [await server.keys('config/'), await listTexts(server, 'db')],
+    [{}, ['2 promoted "hunter2"']],
+  );
+});
+
+test('a plain key that is no text is kept byte for byte', async () => {
+  const { api, configs, set, wait } = await startAlone();
+  await wait(api.put({ key: utf8('config/trust'), value: Uint8Array.of(0xff, 0) }));
+
+  await set('trust', '{}');
+
+  assert.equal((await wait(configs.readVersion(toId('trust'), 1, OWN))).json, '{"$base64":"/wA="}');
+});
+
 test("a namespace's layer is not laid over a plain key", async () => {
   const { set, put } = await startAlone();
   await put('config/rate', '1');

@@ -1,6 +1,5 @@
 import { fileURLToPath } from 'node:url';
 import { Child } from '../../support/child.ts';
-import { until } from '../../support/until.ts';
 
 export const READER: string = fileURLToPath(new URL('reader.child.ts', import.meta.url));
 
@@ -22,6 +21,3 @@ export async function startReader(
   await child.ready(async () => getValue(child) ?? Promise.reject(new Error('it has no value')));
   return child;
 }
-
-export const waitForRate = (child: Child, rate: number): Promise<unknown> =>
-  until(() => getValue(child)?.rate === rate);

@@ -37,6 +37,7 @@ export async function refuseLayersOverKeys(parts: StoreParts, draft: Draft): Pro
 export async function draftTakeover(parts: StoreParts, draft: Draft, done: ReadonlySet<string>) {
   const { table } = parts;
   const texts = mapDefaultTexts(draft);
+  const secrets = new Set(draft.proposal.layers.flatMap(({ name, secret }) => (secret ? name : [])));
   const isAdopted = (name: string) => ifExists(table.getHead(toDefaultLayer(name))?.current) !== undefined;
   const names = listNewNames(parts, draft).filter(
     (name) => !done.has(name) && (texts.get(name) || isAdopted(name)),
@@ -49,7 +50,10 @@ export async function draftTakeover(parts: StoreParts, draft: Draft, done: Reado
 
     const text = texts.get(name);
     const isKept = revision === table.getHead(toDefaultLayer(name))?.keyRevision;
-    if (!value || !text || isKept || holdsText(value, text)) return;
+    if (!value || !text || isKept) return;
+    // A secret has no copy that could stand in for the key.
+    if (holdsText(value, text) && !secrets.has(name)) return;
+
     findings.add(key, await findings.read(key), { state: 'replaced', reason: REASON, imported: true });
   });
   return examined.draft;

@@ -121,8 +121,9 @@ export function holdsText(value: Uint8Array, { source, json }: Text): boolean {
 
 const sumBytes = (versions: readonly Version[]) => versions.reduce((sum, { bytes = 0 }) => sum + bytes, 0);
 
+/** Only a client's deletion frees room. */
 const getBytesMax = (current: Version | undefined) =>
-  current?.deleted ? HISTORY.bytesOnceDeleted : HISTORY.bytes;
+  current?.deleted && current.revision === undefined ? HISTORY.bytesOnceDeleted : HISTORY.bytes;
 
 function mayOutgrow(head: Head, ended: readonly Version[]): boolean {
   const { kept, current } = head;

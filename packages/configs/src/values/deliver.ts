@@ -44,6 +44,9 @@ export function hasDocuments({ format, source, json }: Layer): boolean {
 export async function deliver(stack: readonly Layer[], target?: Target): Promise<string> {
   const layers = dropCovered(stack);
   const top = layers.at(-1) as Layer;
+  if (top.format === 'binary' && target === 'variables')
+    throw new ConfigMistake('a binary file has no variables: deliver it as a file');
+  if (top.format === 'binary') return top.json;
   if (layers.length === 1 && top.format === target) return JSON.stringify(top.source);
 
   const holdsDocuments = target === 'yaml' || target === 'properties';
@@ -63,9 +66,11 @@ export async function deliver(stack: readonly Layer[], target?: Target): Promise
   return JSON.stringify(base ? base.rewrite(merged, roots) : writeFile(target, merged, roots));
 }
 
-/** A value that is no object replaces all beneath it, and any layer above replaces it. */
+/** A binary file, or a value that is no object, replaces all beneath it, and any layer above replaces it. */
 function dropCovered(layers: readonly Layer[]): readonly Layer[] {
-  const last = layers.findLastIndex((layer) => !/^\s*\{/.test(layer.json) && !hasDocuments(layer));
+  const last = layers.findLastIndex(
+    (layer) => layer.format === 'binary' || (!/^\s*\{/.test(layer.json) && !hasDocuments(layer)),
+  );
   return layers.slice(Math.min(last + 1, layers.length - 1));
 }
 

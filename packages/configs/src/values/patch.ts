@@ -30,7 +30,9 @@ export async function patchText(
   edits: readonly FieldEdit[],
 ): Promise<string> {
   if (format !== 'json' && !isFileFormat(format))
-    throw new ConfigMistake('a plain text has no fields: publish it as a whole');
+    throw new ConfigMistake(
+      `a ${format === 'text' ? 'plain text' : 'binary file'} has no fields: publish it as a whole`,
+    );
 
   const opened = await openText(format, format === 'json' && source.trim() === '' ? '{}\n' : source, 0);
   const [{ node: original }, ...others] = opened.documents;
