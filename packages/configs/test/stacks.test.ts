@@ -44,6 +44,12 @@ test('several documents can be had as a file, and not as a value', async () => {
   const { value } = await wait(configs.read({ names: ['shop'], ns: 'default', format: 'yaml' }, OWN));
   assert.equal(value.json, JSON.stringify(text));
   const refusal = { code: 'INVALID_CONFIG', detail: /shop: a layer has several documents/ };
+  await set('shop@prod', 'b: 3', YAML);
+  const { values } = await wait(configs.listOrigins({ names: ['shop'], ns: 'prod' }, OWN));
+  assert.deepEqual(
+    values.map(({ value }) => value),
+    [JSON.stringify(`${text}\nb: 3`)],
+  );
   await assert.rejects(get('shop'), refusal);
   await assert.rejects(wait(configs.readVersion({ name: 'shop', ns: 'default' }, 1, OWN)), refusal);
 });

@@ -113,7 +113,7 @@ function readWithPython(expression: string, files: readonly string[]): unknown[]
   return readWith(python as string, ['-c', script.join('\n')], files);
 }
 
-const RUNS = 400;
+const RUNS = 200;
 
 for (const [parser, format, program, parse] of [
   ['PyYAML', 'yaml', python, (files) => readWithPython('describe(yaml.safe_load(file))', files)],

@@ -254,7 +254,7 @@ async function keepNamesOfEnvFile(t: TestContext): Promise<void> {
   await awaitFile(run, input);
 
   await ctl.config('set', 'shared', '{"host":"db"}', '--now');
-  await awaitFile(run, `HOST=db\nDB_URL='postgres://\${DB_HOST}/x'\nlower_key=1\n`);
+  await awaitFile(run, `${input}HOST=db\n`);
 }
 
 async function nameMissingSource(t: TestContext): Promise<void> {

@@ -138,6 +138,18 @@ describe('curl', () => {
     assert.equal((await get('/edited')).text, '{"n":3}');
   });
 
+  test('a cache gets the tag of a new version, also if the value is the same', async () => {
+    await put('/cached', '{"n":1}');
+    const { etag } = await get('/cached');
+    await put('/cached', '{"n":1} // why');
+
+    const again = await get('/cached', { 'if-none-match': etag });
+    assert.deepEqual([again.status, again.text], [200, '{"n":1}']);
+    assert.equal((await get('/cached?source=true')).headers.get('content-type'), 'application/jsonc');
+    assert.equal((await put('/cached', '{"n":2}', { 'if-match': again.etag })).status, 200);
+    assert.equal((await get('/cached?source=true')).headers.get('content-type'), 'application/json');
+  });
+
   test('a long poll ends with a new value, and not with a new comment', async () => {
     const missing = get('/polled?wait=40s');
     await put('/polled', '{"n":1}');

@@ -20,12 +20,10 @@ export async function listEffects(parts: StoreParts, draft: Draft, call: CallOpt
   const compared = shifts.slice(0, ANSWER_ROOM.rows);
   const room = divideRoom(ANSWER_ROOM, compared.length);
 
-  const loadJson = async (version: Version) =>
-    (draft.texts.get(version.textId ?? '') ?? (await texts.load(version))).json;
   const effects: ConfigEffect[] = [];
   for (const shift of compared) {
-    const before = await Promise.all(shift.before.map(loadJson));
-    const after = await Promise.all(shift.after.map(loadJson));
+    const before = await texts.loadLayers(shift.before);
+    const after = await texts.loadLayers(shift.after, draft.texts);
     const shows = await chooseDisclosure(parts, shift, call);
     const found = await worker.run(call, 'compare', before, after, { shows, room });
     if (found.differences.length > 0 || found.more) effects.push({ ...toLayerId(shift.place), ...found });

@@ -1,6 +1,7 @@
 /** Finds the higher layers that keep the fields of a change from running readers. It checks no permissions. */
 import { groupBy } from '@muster/base';
 import type { ConfigHiding } from '@muster/contract';
+import { hasDocuments } from '../values/index.ts';
 import { readHistory } from './history.ts';
 import { type LayerId, listLayers, type Selection, toLayerId, toLayerKey } from './layer-id.ts';
 import type { StoreParts } from './parts.ts';
@@ -98,6 +99,8 @@ async function listHiddenFields(
       .slice(at + 1)
       .flatMap((upper) => ifExists(edits.get(toLayerKey(upper))?.after ?? table.getPromoted(upper)) ?? []);
     if (!edit || uppers.length === 0) continue;
+    // Documents follow each other, and only the program knows which of them count.
+    if ((await texts.loadStack([edit.after, ...uppers])).some(hasDocuments)) continue;
 
     const loadUpper = async (upper: Version) => ({
       before: await texts.loadJson((edits.get(toLayerKey(upper)) ?? { before: upper }).before),

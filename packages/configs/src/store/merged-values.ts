@@ -1,7 +1,7 @@
 import { KvError, unless } from '@muster/contract';
 import { ConfigMistake, hasDocuments, type StackedLayer, type Target } from '../values/index.ts';
 import type { ConfigWorker } from '../worker/config-worker.ts';
-import { describeLayer, type Selection } from './layer-id.ts';
+import type { Selection } from './layer-id.ts';
 import type { Change, Version } from './records.ts';
 import { SizedCache } from './sized-cache.ts';
 import type { ConfigTable } from './table.ts';
@@ -75,12 +75,8 @@ export class MergedValues {
     unchecked: readonly Version[],
     format: Target | undefined,
   ): Promise<Value> {
-    const load = async (version: Version): Promise<StackedLayer> => {
-      const { source, json } = await this.#texts.load(version);
-      const label = describeLayer(version);
-      return { format: version.format ?? 'json', source, json, label, isNew: unchecked.includes(version) };
-    };
-    const stack = await Promise.all(layers.map(load));
+    const loaded = await this.#texts.loadStack(layers);
+    const stack = loaded.map((layer, at) => ({ ...layer, isNew: unchecked.includes(layers[at] as Version) }));
     const [top, lowest] = [layers.at(-1) as Version, stack[0] as StackedLayer];
 
     const isAsStored = layers.length === 1 && format === undefined && !hasDocuments(lowest);

@@ -2,7 +2,7 @@
 import { KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { ConfigMistake, type StackedLayer } from '../values/index.ts';
-import { describeLayer, toLayerId, toLayerKey } from './layer-id.ts';
+import { toLayerId, toLayerKey } from './layer-id.ts';
 import type { StoreParts } from './parts.ts';
 import type { Version } from './records.ts';
 import type { Draft } from './writer.ts';
@@ -19,21 +19,12 @@ export async function checkDraft(parts: StoreParts, draft: Draft, call: CallOpti
     !version.deleted && !version.restores && version.sourceHash !== table.getCurrent(version)?.sourceHash;
   const changed = new Set(draft.proposal.layers.filter(isChanged));
 
-  const load = async (version: Version): Promise<StackedLayer> => {
-    const { source, json } = draft.texts.get(version.textId ?? '') ?? (await texts.load(version));
-    return {
-      format: version.format ?? 'json',
-      source,
-      json,
-      label: describeLayer(version),
-      isNew: changed.has(version),
-    };
-  };
-
   for (const stacks of groupStacks(listStacks(parts, draft, changed))) {
     const versions = [...new Set(stacks.flat())];
-    const loaded = await Promise.all(versions.map(load));
-    const layers = new Map(versions.map((version, at) => [version, loaded[at] as StackedLayer]));
+    const loaded = await texts.loadStack(versions, draft.texts);
+    const layers = new Map(
+      versions.map((version, at) => [version, { ...loaded[at], isNew: changed.has(version) }]),
+    );
     const loadedStacks = stacks.map((stack) => stack.map((version) => layers.get(version) as StackedLayer));
     await worker.run(call, 'checkStacks', loadedStacks).catch((error) => {
       throw error instanceof ConfigMistake ? new KvError('BAD_REQUEST', { detail: error.message }) : error;

@@ -2,6 +2,7 @@
 import { type Deferred, deferred, toSpan, utf8 } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { KeyValue, RequestOp } from '@muster/kv';
+import { hasDocuments, type Layer } from '../values/index.ts';
 import { describeLayer } from './layer-id.ts';
 import type { OwnStore } from './own-store.ts';
 import { put, toTextsPrefix, type Version } from './records.ts';
@@ -9,6 +10,9 @@ import { SizedCache } from './sized-cache.ts';
 
 /** A version as it was written, and its value. */
 export type Text = { readonly source: string; readonly json: string };
+
+/** `label` is what a message calls the layer. */
+type LoadedLayer = Layer & { readonly label: string };
 
 const CACHE_CHARS = 32 * 1024 * 1024;
 const CHUNK_BYTES = 512 * 1024;
@@ -63,10 +67,25 @@ export class Texts {
     return version?.hash === undefined ? undefined : (await this.load(version)).json;
   }
 
-  /** Resolves with the values of versions, without those of deletions. */
-  async loadLayers(versions: readonly (Version | undefined)[]): Promise<string[]> {
-    const values = await Promise.all(versions.map((version) => this.loadJson(version)));
-    return values.filter((json) => json !== undefined);
+  /** Resolves with the layers that versions stand for, without deletions. `drafted` has texts that are not yet stored, by their ids. */
+  loadStack(
+    versions: readonly (Version | undefined)[],
+    drafted?: ReadonlyMap<string, Text>,
+  ): Promise<LoadedLayer[]> {
+    const load = async (version: Version): Promise<LoadedLayer> => {
+      const { source, json } = drafted?.get(version.textId as string) ?? (await this.load(version));
+      return { format: version.format ?? 'json', source, json, label: describeLayer(version) };
+    };
+    return Promise.all(
+      versions.filter((version): version is Version => version?.hash !== undefined).map(load),
+    );
+  }
+
+  /** Resolves with the values of versions, to compare them. Layers with several documents have no value, and count as one long text. */
+  async loadLayers(...args: Parameters<Texts['loadStack']>): Promise<string[]> {
+    const stack = await this.loadStack(...args);
+    if (!stack.some(hasDocuments)) return stack.map(({ json }) => json);
+    return [JSON.stringify(stack.map(({ source }) => source).join('\n'))];
   }
 
   remember(textId: string, text: Text): void {

@@ -1,5 +1,4 @@
-// Reads YAML files that are separated by U+0001 from standard input, and prints a line of JSON for each.
-// A map is an object, and any key or scalar is a string that tells its type too. A file that go-yaml refuses is null.
+// Reads YAML files that are separated by U+0001 from standard input, and prints a line of JSON for each, or null if go-yaml refuses it.
 package main
 
 import (
@@ -13,29 +12,29 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-func describe(value any) any {
-	switch typed := value.(type) {
-	case map[string]any:
-		members := map[any]any{}
-		for key, member := range typed {
-			members[key] = member
-		}
-		return describe(members)
-	case map[any]any:
-		members := map[string]any{}
-		for key, member := range typed {
-			members[fmt.Sprint(describe(key))] = describe(member)
-		}
-		return members
-	case []any:
-		items := []any{}
-		for _, item := range typed {
-			items = append(items, describe(item))
-		}
-		return items
+// Keys are read as strings, as they are for the fields of a struct. A scalar becomes a string that tells its type too.
+type value struct{ content any }
+
+func (v *value) UnmarshalYAML(node *yaml.Node) (err error) {
+	switch node.Kind {
+	case yaml.MappingNode:
+		v.content, err = decode[map[string]*value](node)
+	case yaml.SequenceNode:
+		v.content, err = decode[[]*value](node)
 	default:
-		return fmt.Sprintf("%T %v", value, value)
+		v.content, err = decode[any](node)
+		v.content = fmt.Sprintf("%T %v", v.content, v.content)
 	}
+	return err
+}
+
+func (v *value) MarshalJSON() ([]byte, error) {
+	return json.Marshal(v.content)
+}
+
+func decode[T any](node *yaml.Node) (result T, err error) {
+	err = node.Decode(&result)
+	return result, err
 }
 
 func main() {
@@ -46,11 +45,11 @@ func main() {
 
 	output := json.NewEncoder(os.Stdout)
 	for file := range strings.SplitSeq(string(input), "\x01") {
-		var value, described any
-		if yaml.Unmarshal([]byte(file), &value) == nil {
-			described = describe(value)
+		var root *value
+		if yaml.Unmarshal([]byte(file), &root) != nil {
+			root = nil
 		}
-		if err := output.Encode(described); err != nil {
+		if err := output.Encode(root); err != nil {
 			log.Fatal(err)
 		}
 	}
