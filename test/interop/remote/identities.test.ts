@@ -33,7 +33,7 @@ describe('identities in front of etcd 3.7.5', { skip: program === undefined }, (
       ['--token-user=root:pw', createTokenSecretFlag(), urls, ...flags],
     );
     await gateway.start();
-    return { store: etcd.url, hasGrpc: false };
+    return { store: etcd.url, hasGrpc: false, registry: `http://127.0.0.1:${port}` };
   });
   after(() => Promise.all([gateway?.stop('SIGKILL'), etcd?.stop()]));
 });

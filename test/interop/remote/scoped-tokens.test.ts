@@ -55,7 +55,7 @@ describe('scoped tokens in front of etcd 3.7.5', { skip: program === undefined }
     server = { url, consul, xds, hasGrpc: false, store: etcd.url };
     early = (await call(bare, undefined, MINT)).token;
     assert.equal((await call(bare, early, 'GET /v1/kv?prefix=flags/')).code, undefined);
-    await prepare(etcd.url);
+    await prepare(etcd.url, url);
   });
   after(() => Promise.all([...gateways.map((gateway) => gateway.stop('SIGKILL')), etcd?.stop()]));
 
@@ -127,7 +127,7 @@ test("in front of Debian's etcd, before and after users are enabled", {
   t.after(() => watcher.ws.terminate());
   watcher.send({ t: 'sub', id: 'a', sel: { kv: { prefix: 'flags/' } } });
   await watcher.next('subd');
-  await prepare(etcd.url);
+  await prepare(etcd.url, url);
   assert.equal((await watcher.find('end')).problem?.code, 'INVALID_AUTH_TOKEN');
   assert.equal((await call(url, early, READ)).status, 401);
 

@@ -100,9 +100,10 @@ export function testIdentities(
       ...['--client-cert-auth', '--client-cert-optional', '--cors=*', '--allow-lanes'],
       ...[`--listen-consul-urls=${consul}`, `--listen-xds-urls=${xds}`],
     ];
-    server = { url, consul, xds, tls: anonymous, ...(await start({ url, flags })) };
+    const { registry, ...started } = await start({ url, flags });
+    server = { url, consul, xds, tls: anonymous, ...started };
     issuer = await startIssuer();
-    await prepare(server.store);
+    await prepare(server.store, registry);
     await apply();
     // These have the same permissions by a password.
     for (const name of ['orders', 'nobody']) {

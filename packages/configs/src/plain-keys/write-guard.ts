@@ -1,6 +1,6 @@
 /** The layer around `EtcdApi` that refuses a client's write of a configuration's key, whichever protocol it comes by. */
 import { binaryString, compareBytes, equalBytes, toSpan } from '@muster/base';
-import { CONFIG_PREFIX, describeCopy, KvError, unless } from '@muster/contract';
+import { CONFIG_PREFIX, describeCopy, GrpcCode, KvError, unless } from '@muster/contract';
 import type { CallOptions, EtcdApi, RequestOp, TxnRequest } from '@muster/kv';
 import { probeWrites } from '../store/access.ts';
 import { toDefaultLayer } from '../store/layer-id.ts';
@@ -47,7 +47,8 @@ async function check(api: EtcdApi, table: ConfigTable, writes: readonly Write[],
     const detail = table.isSecret(name)
       ? `${name} is a secret, and others may read the key ${CONFIG_PREFIX}${name}: write it with musterd ctl config set`
       : describeCopy(name);
-    throw new KvError('CONFLICT', { detail });
+    // etcd's protocols have no detail, so their clients get it as the message.
+    throw new KvError('CONFLICT', { detail, remote: { code: GrpcCode.ABORTED, text: detail } });
   }
 }
 

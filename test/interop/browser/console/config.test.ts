@@ -31,6 +31,7 @@ describe('configurations in the console', NEEDS_CHROMIUM, () => {
   test('layers are made, and the merged value names the layer of each field', layers);
   test('a mistake and a faster colleague lose no text, and a rollback shows its change first', editing);
   test('a patch makes a layer, a diff compares it, and a rollback undoes it', dailyEdits);
+  test('a binary file is shown and edited in hex', binaryFile);
   test('the differences show a change at the end of a long line', longLines);
   test("a change shows its steps and each reader's answer", rollout);
   test('an operator replaces a secret without seeing it', secret);
@@ -110,6 +111,20 @@ async function editing(): Promise<void> {
   await button('Restore').click();
   await submit('Roll back');
   assert.deepEqual(await get('search'), { depth: 3 });
+}
+
+async function binaryFile(): Promise<void> {
+  const files = [{ name: 'trust', format: 'binary', textBase64: '/wA=' }];
+  await world.admin.call('POST', '/v1/configs', { files });
+  await go('#/config/trust');
+  await card('File').getByText('Binary, 2 bytes').waitFor();
+
+  await button('Edit').click();
+  await dialog().getByLabel('Value in hex').fill('ff 00 01');
+  await submit('Save');
+
+  await card('File').getByText('Binary, 3 bytes').waitFor();
+  assert.deepEqual(await get('trust'), { $base64: '/wAB' });
 }
 
 async function dailyEdits(): Promise<void> {

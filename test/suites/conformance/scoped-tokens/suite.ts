@@ -8,6 +8,7 @@ import { METHOD_ROWS } from '@muster/etcd';
 import { loadDocument } from '../../../../packages/gateway/src/v1/openapi/document.ts';
 import { Watcher } from '../../../../packages/gateway/test/v1-harness.ts';
 import { base64, post } from '../../../support/etcd-json.ts';
+import { callRest } from '../../../support/reports.ts';
 import { until } from '../../../support/until.ts';
 import { type ClientTls, jsonOf, overGrpc, overHttp, overSocket, overXds } from './protocols.ts';
 import {
@@ -68,23 +69,12 @@ export async function addUser(store: string, name: string, prefixes?: readonly s
   await asRoot(store, 'auth/user/grant', { user: name, role: prefixes ? name : 'root' });
 }
 
-/** etcd has no configurations, so it gets the keys of 1.0.0-rc.2, which a gateway imports at its start. */
-async function publish(store: string, name: string, values: readonly string[]): Promise<void> {
-  for (const [at, value] of values.entries()) {
-    const text = JSON.stringify({ value });
-    const headers = { 'content-type': 'application/json', prefer: 'wait' };
-    if ((await fetch(`${store}/v1/configs/${name}`, { method: 'PUT', headers, body: text })).ok) continue;
-
-    await post(store, '/v3/kv/put', { key: base64(`config/${name}`), value: base64(text) });
-    await post(store, '/v3/kv/put', {
-      key: base64(`config/${name}@${at + 1}`),
-      value: base64(JSON.stringify({ text })),
-    });
-  }
+async function publish(registry: string, name: string, values: readonly string[]): Promise<void> {
+  for (const value of values) await callRest(`${registry}/v1/configs/${name}`, undefined, 'PUT', { value });
 }
 
-/** Writes the data that the table expects, and enables authentication. */
-export async function prepare(store: string): Promise<void> {
+/** Writes the data that the table expects, and enables authentication. If the store is etcd, `registry` is a gateway in front of it. */
+export async function prepare(store: string, registry = store): Promise<void> {
   for (const ID of [7, 8]) await post(store, '/v3/lease/grant', { ID, TTL: 3600 });
   const instance = (name: string) => JSON.stringify({ address: '10.0.0.1', port: 80, tags: [name] });
   for (const [key, value] of Object.entries({
@@ -100,8 +90,8 @@ export async function prepare(store: string): Promise<void> {
     '/muster/staging/services/orders/a': instance(SECRET),
   }))
     await post(store, '/v3/kv/put', { key: base64(key), value: base64(value), lease: 7 });
-  await publish(store, 'page', [SECRET, 'shown']);
-  await publish(store, 'page-x', [SECRET]);
+  await publish(registry, 'page', [SECRET, 'shown']);
+  await publish(registry, 'page-x', [SECRET]);
   await post(store, '/v3/auth/user/add', { name: 'root', password: 'pw' });
   await post(store, '/v3/auth/role/add', { name: 'root' });
   await post(store, '/v3/auth/user/grant', { user: 'root', role: 'root' });
