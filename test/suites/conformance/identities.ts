@@ -43,7 +43,7 @@ function classify(text: string): keyof typeof REFUSALS | 'leaked' | 'allowed' {
 
 /** `start` resolves with the store's URL without TLS, and says whether the server under test is that store. */
 export function testIdentities(
-  start: (listeners: Listeners) => Promise<{ store: string; hasGrpc: boolean }>,
+  start: (listeners: Listeners) => Promise<{ store: string; hasGrpc: boolean; registry?: string }>,
 ): void {
   const authority = new CertificateAuthority();
   const anonymous: ClientTls = { ca: readFileSync(authority.cert) };
