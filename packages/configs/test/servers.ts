@@ -23,6 +23,7 @@ export function startServer(
   cluster: SimCluster,
   m: SimMember,
   wrap = (api: EtcdApi): Partial<EtcdApi> => api,
+  worker = inlineWorker,
 ) {
   const store = m.api as LocalApi;
   const lines: object[] = [];
@@ -37,7 +38,7 @@ export function startServer(
   });
   const configs: Configs = new Configs({
     registry,
-    worker: inlineWorker,
+    worker,
     identify: (call) => store.asUser(call, (name) => name),
   });
 

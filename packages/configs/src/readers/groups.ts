@@ -10,11 +10,14 @@ import type { Topic } from './topic.ts';
 /** An HTTP reader is `resting` between two polls. */
 export type Presence = ReaderRow['presence'] | 'resting';
 
-/** The topic must have its view. `locate` returns `undefined` for a subscription that does not count. */
+export type Assessment = ReturnType<typeof assessReader>;
+
+/** The topic must have a view. `locate` returns `undefined` for a subscription that does not count. `forAll` replaces the readers' own answers. */
 export function groupReaders(
   topic: Topic,
   changeId: string | undefined,
   locate: (subscription: Subscription) => Presence | undefined,
+  forAll?: Assessment,
 ): Report['groups'] {
   const groups = new Map<string, [Standing, Identity[]]>();
   for (const subscription of topic.subscriptions) {
@@ -22,7 +25,7 @@ export function groupReaders(
     const presence = reader && locate(subscription);
     if (reader === undefined || presence === undefined) continue;
 
-    const assessment = assessReader(topic.view as View, state, reader.id, changeId);
+    const assessment = forAll ?? assessReader(topic.view as View, state, reader.id, changeId);
     const { current, proposed, trial, reason } = assessment;
     const answers = [current, proposed, ignored, reason, lastReason, isUncounted];
     const key = [presence, subscription.wasCutOff, trial, state.used?.text, ...answers].join('\n');
@@ -36,7 +39,7 @@ export function groupReaders(
 
 function describeStanding(
   { topic, state, ignored, lastReason, isUncounted, wasCutOff }: Subscription,
-  assessment: ReturnType<typeof assessReader>,
+  assessment: Assessment,
   presence: Presence,
 ): Standing {
   const { names, ns, lane } = topic.selection;

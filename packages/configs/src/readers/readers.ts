@@ -16,7 +16,7 @@ import {
 } from './census.ts';
 import { assessReader, isRejection } from './duty.ts';
 import type { ReaderFacts } from './facts.ts';
-import { groupReaders, type Presence } from './groups.ts';
+import { type Assessment, groupReaders, type Presence } from './groups.ts';
 import type { RegisteredInstances } from './registered.ts';
 import type { ConfigSource } from './source.ts';
 import {
@@ -263,22 +263,56 @@ export class Readers {
     const { clock, isReconnecting } = this.#options;
     const isFollowed =
       question.layers?.some(({ name }) => this.#topicsByName.has(name)) ?? this.#topics.size > 0;
-    const prepared = isFollowed ? waitAtMost(clock, CATCH_UP_MS, this.#prepareTopics(question)) : [];
-    const topics = await Promise.resolve(prepared).catch(() => undefined);
+    const endMs = clock.nowMs() + CATCH_UP_MS;
+    const found = isFollowed ? waitAtMost(clock, CATCH_UP_MS, this.#findTopics(question)) : [];
+    const topics = await Promise.resolve(found).catch(() => undefined);
     if (topics === undefined) return undefined;
+
+    const merging = await this.#awaitViews(topics, endMs);
+    if ([...merging].some(({ loading }) => !loading)) return undefined;
 
     const { rollout = '', isWatching } = question;
     if (isWatching) for (const topic of topics) topic.renewTrial(rollout);
 
     const nowMs = clock.nowMs();
     const locate = (subscription: Subscription) => this.#locate(subscription, nowMs);
-    const groups = topics.flatMap((topic) => groupReaders(topic, question.rollout, locate));
+    const shown = topics.filter(({ view }) => view);
+    const groups = shown.flatMap((topic) =>
+      groupReaders(
+        topic,
+        question.rollout,
+        locate,
+        merging.has(topic) ? this.#assessMerging(topic, rollout) : undefined,
+      ),
+    );
     const isUnwatched = topics.some(({ view }) => view?.lapsed.includes(rollout));
-    return { groups, isReconnecting: isReconnecting(), isUnwatched };
+    return { groups, isReconnecting: isReconnecting() || shown.length < topics.length, isUnwatched };
+  }
+
+  /** Resolves with the topics whose views are still behind at `endMs`, or have failed to load. */
+  async #awaitViews(topics: readonly Topic[], endMs: number): Promise<ReadonlySet<Topic>> {
+    const { clock } = this.#options;
+    for (const topic of topics) if (topic.isStale) topic.refresh();
+
+    const behind = new Set(topics.filter(({ loading }) => loading));
+    const catchUp = async (topic: Topic): Promise<void> => {
+      const { changes } = topic;
+      while (topic.reflectedChanges < changes && topic.loading) await topic.loading;
+      if (topic.reflectedChanges >= changes) behind.delete(topic);
+    };
+    if (behind.size > 0)
+      await waitAtMost(clock, endMs - clock.nowMs(), Promise.all([...behind].map(catchUp)));
+    return behind;
+  }
+
+  /** Readers whose value is still being merged need time, like those that check it. As silent ones they would soon be passed over. */
+  #assessMerging({ selection }: Topic, changeId: string): Assessment {
+    const isOpen = this.#options.source.listOpenChanges(selection).some(({ id }) => id === changeId);
+    return { current: 'taking', ...(isOpen && { proposed: 'checking' }) };
   }
 
   /** Finds the topics that read the layers, once they have reached the revision and have forgotten the readers that are gone. */
-  async #prepareTopics({ layers, revision }: PeerQuestion): Promise<Topic[]> {
+  async #findTopics({ layers, revision }: PeerQuestion): Promise<Topic[]> {
     await this.#options.source.reach(revision);
 
     const topics = new Set<Topic>(layers ? [] : this.#topics.values());
@@ -289,13 +323,6 @@ export class Readers {
     this.#forgetAbsent();
     const absent = [...this.#absent].filter(([{ topic }]) => topics.has(topic));
     await Promise.all(absent.map(([subscription, absence]) => this.#forgetIfGone(subscription, absence)));
-
-    for (const topic of topics) {
-      if (topic.isStale) topic.refresh();
-      const { changes } = topic;
-      while (topic.reflectedChanges < changes && topic.loading) await topic.loading;
-      if (topic.reflectedChanges < changes) throw new KvError('UNAVAILABLE');
-    }
     return [...topics];
   }
 

@@ -58,16 +58,20 @@ export class Drafter {
   async draft(): Promise<Draft | undefined> {
     const { table, writer } = this.#parts;
     const asked = await this.#intent.listEdits();
+    await this.#pauseAfter(asked);
     const { edits, marked } = await this.#spreadSecrecy(asked);
+    await this.#pauseAfter(edits);
     await this.#checkAccess(edits);
     this.#intent.check?.(asked, this.#isHidden);
     this.edits = edits;
 
+    await this.#pauseAfter(edits);
     const same = edits.filter((edit) => this.#isSame(edit));
     this.#ahead ??= new Set(same.length === 0 ? [] : (await this.#intent.findAhead(same)).map(toLayerKey));
 
     const changing = edits.filter((edit) => !this.#isSame(edit) || this.#ahead?.has(toLayerKey(edit)));
     if (changing.length === 0) return undefined;
+    await this.#pauseAfter(edits);
     this.#checkRoom(changing);
 
     // An open change of any layer of a new secret would publish its value.
@@ -77,7 +81,13 @@ export class Drafter {
       [toLayerKey(edit), writer.findNextNumber(edit), table.getPromoted(edit)?.version, edit.secret].join();
     const basis = [...changing.map(describe), ...replaced.map(({ id }) => id)].join();
     if (this.#latest?.basis !== basis) this.#latest = { basis, draft: await this.#build(changing, replaced) };
+    await this.#pauseAfter(changing);
     return { ...this.#latest.draft, replaced };
+  }
+
+  /** One pass over the thousands of layers of an apply takes a time slice of its own. */
+  async #pauseAfter(edits: readonly Edit[]): Promise<void> {
+    if (edits.length > LOADED_AT_ONCE) await this.#parts.store.pause();
   }
 
   readonly #isHidden = (id: LayerId): boolean => this.#hidden.get(toLayerKey(id)) === true;

@@ -1,4 +1,5 @@
 /** Refuses a change after which the layers of a name would not do what their authors mean. */
+import { groupBy } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { ConfigMistake, type StackedLayer } from '../values/index.ts';
@@ -34,13 +35,15 @@ export async function checkDraft(parts: StoreParts, draft: Draft, call: CallOpti
 
 /** Lists what the readers of each namespace and lane would merge, if that has a changed layer and another one. */
 function listStacks({ table }: StoreParts, { proposal }: Draft, changed: ReadonlySet<Version>): Version[][] {
-  const proposed = Map.groupBy(proposal.layers, ({ name }) => name);
+  const proposed = groupBy(proposal.layers, ({ name }) => name);
   const names = new Set(Array.from(changed, ({ name }) => name));
   return [...names].flatMap((name) => {
     const layers = proposed.get(name) as Version[];
     const places = new Map(
       [...table.listVersions(name), ...layers].map((layer) => [toLayerKey(layer), toLayerId(layer)]),
     );
+    if (places.size === 1) return [];
+
     const stacks = Array.from(places.values(), (place) =>
       table.select({ ...place, names: [name] }, { layers }),
     );
