@@ -4,6 +4,7 @@ import { describe, test } from 'node:test';
 import { sleep } from '@muster/base';
 import { CALLER_RETURN_MS, toRolloutExitStatus } from '@muster/contract';
 import type { ChangeOptions } from '../src/index.ts';
+import { inlineWorker } from './inline-worker.ts';
 import { OWN, type Server, startAlone, startServer, toId } from './servers.ts';
 
 const DONE = { wait: { until: 'done', ms: 100_000 } } as const;
@@ -138,6 +139,22 @@ describe('a patch', () => {
       (await server.get('orders'))?.replaceAll(/\s/g, ''),
       '{"rate":1,"a":12345678901234567890,"c":{"d":3}}',
     );
+  });
+
+  test('keeps a change that was promoted while the worker had its text', async (t) => {
+    const server = await startWithValue();
+    const { run } = inlineWorker;
+    const overtake = async (...args: Parameters<typeof run>) => {
+      if (args[1] !== 'patch') return run(...args);
+
+      mock.restore();
+      await server.configs.set({ ...toId('orders'), format: 'json', text: '{"rate":2}' }, DONE, OWN);
+      return run(...args);
+    };
+    const { mock } = t.mock.method(inlineWorker, 'run', overtake);
+
+    await server.wait(patch(server, '{"on":true}'));
+    assert.deepEqual(JSON.parse((await server.get('orders')) ?? ''), { rate: 2, on: true });
   });
 
   test('gives up behind a long trial, which a kill switch ends', async () => {

@@ -78,7 +78,13 @@ export class Drafter {
     const affected = [...changing, ...marked.flatMap((name) => table.listCandidates(name))];
     const replaced = [...new Set(affected.flatMap((id) => table.findOpen(id) ?? []))];
     const describe = (edit: Edit) =>
-      [toLayerKey(edit), writer.findNextNumber(edit), table.getPromoted(edit)?.version, edit.secret].join();
+      [
+        toLayerKey(edit),
+        writer.findNextNumber(edit),
+        table.getPromoted(edit)?.version,
+        edit.secret,
+        edit.content?.sourceHash,
+      ].join();
     const basis = [...changing.map(describe), ...replaced.map(({ id }) => id)].join();
     if (this.#latest?.basis !== basis) this.#latest = { basis, draft: await this.#build(changing, replaced) };
     await this.#pauseAfter(changing);
