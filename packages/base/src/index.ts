@@ -24,6 +24,7 @@ export { InFlightMap } from './collections/in-flight-map.ts';
 export { IntegerMap } from './collections/integer-map.ts';
 export { addRecent, setRecent } from './collections/recent.ts';
 export { createObject, isObject, setMember } from './collections/safe-object.ts';
+export { SizedCache } from './collections/sized-cache.ts';
 export { HASHED_CHARS_MAX, TextMap } from './collections/text-map.ts';
 export { Collector, readAtMost } from './collector.ts';
 export { listenToMarks, mark } from './coverage-marks.ts';

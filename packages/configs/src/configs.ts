@@ -12,6 +12,7 @@ import { RegisteredInstances } from './readers/registered.ts';
 import { TableSource } from './readers/table-source.ts';
 import { DryRuns } from './rollouts/dry-runs.ts';
 import { Erasure } from './rollouts/erasure.ts';
+import { findHiding } from './rollouts/hiding.ts';
 import { type RolloutQuery, RolloutRequests, type WaitOptions } from './rollouts/requests.ts';
 import { ReturningReaders } from './rollouts/returning.ts';
 import { Rollouts } from './rollouts/rollouts.ts';
@@ -24,7 +25,6 @@ import {
   type LayerText,
   type WriteOptions,
 } from './store/commands.ts';
-import { findHiding } from './store/hiding.ts';
 import { requireValid } from './store/history.ts';
 import type { LayerId, Selection } from './store/layer-id.ts';
 import { maintain } from './store/maintenance.ts';

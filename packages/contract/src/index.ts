@@ -138,7 +138,6 @@ export {
   ORIGIN_SOURCES,
 } from './gen/names.ts';
 export { JsonText, parseAnyNames, parseExactJson, writeJson } from './json/exact-json.ts';
-export { JSON_DEPTH_MAX, type JsonBody, parseJsonBody, repeatedName } from './json/json-body.ts';
 export {
   hasInexactNumber,
   JSON_PARTS_MAX,
@@ -148,6 +147,7 @@ export {
 } from './json/json-bounds.ts';
 export { fromBase64, idFromHex, idToHex, leaseIdFromHex, toBase64, toBase64Url } from './json/json-codec.ts';
 export { tokenEnd, tokenStart, valueEnd } from './json/json-tokens.ts';
+export { JSON_DEPTH_MAX, type JsonBody, parseJsonBody, repeatedName } from './json-body.ts';
 export { findLatencyBin } from './latency-bins.ts';
 export {
   CTL_LOCK_HOLDER,

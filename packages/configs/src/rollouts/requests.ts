@@ -3,13 +3,13 @@ import { type ConfigHiding, type ConfigRollout, type ConfigRolloutPatch, KvError
 import type { CallOptions } from '@muster/kv';
 import { hasLeft, summarizeFinally } from '../readers/standing.ts';
 import type { CommandHost, WriteOptions, Written } from '../store/commands.ts';
-import { findHidingOfRepetition } from '../store/hiding.ts';
 import { describeLayer, type LayerId } from '../store/layer-id.ts';
 import type { StoreParts } from '../store/parts.ts';
 import type { Change } from '../store/records.ts';
 import { findCandidate } from '../store/table.ts';
 import { describePlan, describeUnchanged, NO_READERS } from './describe.ts';
 import type { DryRuns } from './dry-runs.ts';
+import { findHidingOfRepetition } from './hiding.ts';
 import { describeEndByHand } from './reasons.ts';
 import type { Patience, Rollouts } from './rollouts.ts';
 

@@ -1,9 +1,9 @@
+import { SizedCache } from '@muster/base';
 import { KvError, unless } from '@muster/contract';
 import { ConfigMistake, hasDocuments, type StackedLayer, type Target } from '../values/index.ts';
 import type { ConfigWorker } from '../worker/config-worker.ts';
 import type { Selection } from './layer-id.ts';
 import type { Change, Version } from './records.ts';
-import { SizedCache } from './sized-cache.ts';
 import type { ConfigTable } from './table.ts';
 import { ENTRY_CHARS, type Texts } from './texts.ts';
 

@@ -1,12 +1,11 @@
 /** The texts of versions. They never change, and are loaded when somebody needs them. */
-import { type Deferred, deferred, toSpan, utf8 } from '@muster/base';
+import { type Deferred, deferred, SizedCache, toSpan, utf8 } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { KeyValue, RequestOp } from '@muster/kv';
 import { hasDocuments, type Layer } from '../values/index.ts';
 import { describeLayer } from './layer-id.ts';
 import type { OwnStore } from './own-store.ts';
 import { put, toTextsPrefix, type Version } from './records.ts';
-import { SizedCache } from './sized-cache.ts';
 
 /** A version as it was written, and its value. */
 export type Text = { readonly source: string; readonly json: string };

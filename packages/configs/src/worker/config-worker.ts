@@ -24,7 +24,7 @@ const IDLE_MS = 30_000;
 /** Readers have a thread of their own, so that they never wait for a client's text. All servers of a process share both. */
 let threads: Readonly<Record<'clients' | 'readers', TaskThread>> | undefined;
 
-/** Returns a server's worker. Clients take turns on one thread, and configurations on the other. */
+/** Returns a server's worker. One thread serves the clients round-robin, and the other the configurations. */
 export function createConfigWorker(clock: Clock): ConfigWorker {
   threads ??= { clients: new TaskThread(chooseLimits()), readers: new TaskThread(chooseLimits()) };
   const { clients, readers } = threads;

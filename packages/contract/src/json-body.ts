@@ -1,8 +1,8 @@
 /** Parses the JSON body of a request under `/v1`. */
 import { type Steps, TextMap, utf8TextOrUndefined } from '@muster/base';
-import { KvError } from '../errors.ts';
-import { JSON_PARTS_MAX, LONG_JSON_NAME, measureJson } from './json-bounds.ts';
-import { tokenEnd, tokenStart, valueEnd } from './json-tokens.ts';
+import { KvError } from './errors.ts';
+import { JSON_PARTS_MAX, LONG_JSON_NAME, measureJson } from './json/json-bounds.ts';
+import { tokenEnd, tokenStart, valueEnd } from './json/json-tokens.ts';
 
 /** For `parts`, see `measureJson`. */
 export type JsonBody = { readonly value: unknown; readonly parts: number };

@@ -1,11 +1,11 @@
 /** Finds the higher layers that keep the fields of a change from running readers. It checks no permissions. */
 import { groupBy } from '@muster/base';
 import type { ConfigHiding } from '@muster/contract';
+import { readHistory } from '../store/history.ts';
+import { type LayerId, listLayers, type Selection, toLayerId, toLayerKey } from '../store/layer-id.ts';
+import type { StoreParts } from '../store/parts.ts';
+import { ifExists, isPromoted, type Version } from '../store/records.ts';
 import { hasDocuments } from '../values/index.ts';
-import { readHistory } from './history.ts';
-import { type LayerId, listLayers, type Selection, toLayerId, toLayerKey } from './layer-id.ts';
-import type { StoreParts } from './parts.ts';
-import { ifExists, isPromoted, type Version } from './records.ts';
 
 /** A change names at most this many layers, each with this many fields. */
 const NAMED_MAX = { layers: 20, fields: 10 };
