@@ -207,6 +207,8 @@ async function rollout(t: TestContext): Promise<void> {
   await card('Last change')
     .getByText(/1 of 3 instances, .* no call has tried the value/)
     .waitFor();
+  // An edit of the text before it would be a conflict.
+  await card('Text').getByText('pageSize: 40').waitFor();
 
   await button('Edit').click();
   await editor().fill('pageSize: 50\n');

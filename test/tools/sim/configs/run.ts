@@ -226,9 +226,21 @@ class Run {
     for (let calmMs = 0, waitedMs = 0; calmMs < 12_000; waitedMs += 1000) {
       if (waitedMs > SETTLE_MS) return world.fail('settled', `${listOpen().length} changes have not ended`);
       await world.sleep(1000);
-      calmMs = isCalm() ? calmMs + 1000 : 0;
+      const wasTidy = !(await this.#deletePlainKeys());
+      calmMs = wasTidy && isCalm() ? calmMs + 1000 : 0;
     }
     world.note('healed');
+  }
+
+  /** A write past the servers makes a plain key of a name whose default layer is deleted. Resolves with whether there was any. */
+  async #deletePlainKeys(): Promise<boolean> {
+    if (!this.#cluster.isHealthy) return false;
+
+    const { table } = (this.#cluster.servers[0] as Server).configs;
+    let deleted = 0;
+    for (const { name } of [LAYERS[0], LAYERS[1]].filter((layer) => !table.getCurrent(layer)))
+      deleted += (await this.#cluster.store.model.deleteRange({ key: utf8(`config/${name}`) })).deleted;
+    return deleted > 0;
   }
 
   async #checkCopies(): Promise<void> {
