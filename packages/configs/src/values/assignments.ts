@@ -10,13 +10,15 @@ export type Assignment = Leaf & {
   /** Whether the variable ends up with this value. Otherwise only references can see it. */
   readonly isFinal: boolean;
   /** What the names in its value refer to. */
-  readonly referents: Map<string, Assignment>;
+  referents: ReadonlyMap<string, Assignment>;
 };
 
 const NAME_CHARS_MAX = 1000;
 
 /** A name such as `TF_VAR_region` or `Logging__LogLevel` was written for a variable, and its letter case may matter. */
 const VARIABLE_NAME = /^[A-Z][A-Za-z\d]*_\w*$/;
+
+const NO_REFERENTS: Assignment['referents'] = new Map();
 
 const REFERENCE = /\$\{?([A-Za-z_]\w*)/g;
 
@@ -27,14 +29,14 @@ const REFERENCE = /\$\{?([A-Za-z_]\w*)/g;
 export function listAssignments(merged: Node, layers: readonly Node[]): Assignment[] {
   const finals = new Map<string, Assignment>();
   const leaves = listLeaves(merged);
-  for (const [name, leaf] of leaves) {
-    if (!isNull(leaf.field.node)) finals.set(name, { ...leaf, name, isFinal: true, referents: new Map() });
+  for (const [name, { path, field }] of leaves) {
+    if (!isNull(field.node)) finals.set(name, { name, path, field, isFinal: true, referents: NO_REFERENTS });
   }
 
   const shadowed = layers.flatMap(listLines).flatMap(([name, field]): Assignment[] => {
     const isShadowed = finals.has(name) && finals.get(name)?.field.node !== field.node;
     return isShadowed
-      ? [{ name, path: extendPath('', name), field, isFinal: false, referents: new Map() }]
+      ? [{ name, path: extendPath('', name), field, isFinal: false, referents: NO_REFERENTS }]
       : [];
   });
   const assignments = [...shadowed, ...finals.values()].sort(byPosition);
@@ -42,9 +44,13 @@ export function listAssignments(merged: Node, layers: readonly Node[]): Assignme
   const latest = new Map<string, Assignment>();
   for (const assignment of assignments) {
     const { template = '' } = assignment.field.node as EnvScalar;
-    for (const [, name = ''] of template.matchAll(REFERENCE)) {
-      const referent = chooseReferent(assignment, latest.get(name), finals.get(name));
-      if (referent) assignment.referents.set(name, referent);
+    if (template.includes('$')) {
+      const names = Array.from(template.matchAll(REFERENCE), ([, name]) => name as string);
+      const pairs = names.flatMap((name) => {
+        const referent = chooseReferent(assignment, latest.get(name), finals.get(name));
+        return referent ? [[name, referent] as const] : [];
+      });
+      assignment.referents = new Map(pairs);
     }
     latest.set(assignment.name, assignment);
   }

@@ -134,6 +134,11 @@ test('references that multiply are refused', async () => {
   await assert.rejects(deliverVariables(['env', `A0=x\n${lines.join('\n')}`]), /refers to too much/);
 });
 
+test('a file that repeats a long name too often is refused', async () => {
+  const json = `{"${'k'.repeat(100_000)}":[${'1,'.repeat(200)}1]}`;
+  await assert.rejects(get('properties', ['json', json]), /may have 16777216 characters/);
+});
+
 const PROFILES = {
   yaml: 'db: test\n---\nspring.config.activate.on-profile: prod\ndb: prod',
   properties: 'db=test\n#---\nspring.config.activate.on-profile=prod\ndb=prod\n# end',

@@ -2,6 +2,7 @@
 import { type ConfigFormat, dropByteOrderMark } from '@muster/contract';
 import { isFileFormat, type OpenText, openText } from './formats.ts';
 import { mergeLayers, mergeNodes } from './layers.ts';
+import { encodeDelivery } from './limits.ts';
 import { ConfigMistake } from './mistake.ts';
 import { normalizeText } from './splices.ts';
 import { type Node, toNode } from './syntax.ts';
@@ -57,13 +58,13 @@ export async function deliver(stack: readonly Layer[], target?: Target): Promise
   const read = await Promise.all(layers.map((layer, rank) => readLayer(layer, rank, holdsDocuments)));
   const roots = read.flatMap((layer) => layer.roots);
   if (holdsDocuments && (roots.length > read.length || roots.some((root) => isConditional(root))))
-    return JSON.stringify(await (target === 'yaml' ? joinYaml : joinProperties)(listTexts(read, target)));
+    return encodeDelivery(await (target === 'yaml' ? joinYaml : joinProperties)(listTexts(read, target)));
 
   const merged = mergeNodes(roots);
-  if (target === 'variables') return JSON.stringify(listVariables(merged, roots));
+  if (target === 'variables') return encodeDelivery(listVariables(merged, roots));
 
   const base = read.find(({ format }) => format === target)?.opened;
-  return JSON.stringify(base ? base.rewrite(merged, roots) : writeFile(target, merged, roots));
+  return encodeDelivery(base ? base.rewrite(merged, roots) : writeFile(target, merged, roots));
 }
 
 /** A binary file, or a value that is no object, replaces all beneath it, and any layer above replaces it. */

@@ -11,6 +11,9 @@ export const CONFIG_BYTES_MAX = MIB;
 /** The most bytes of a value as JSON, which adds quotes and escapes. It still fits into one request to the store. */
 export const VALUE_BYTES_MAX = 1.25 * MIB;
 
+/** The most characters of a merged file or a list of variables, in which indentation, names and comments are repeated. */
+const DELIVERY_CHARS_MAX = 16 * MIB;
+
 /** The deepest nesting of objects and lists. */
 export const DEPTH_MAX = 100;
 
@@ -33,6 +36,13 @@ export function checkTextSize(text: string): void {
 
 export function checkValueSize(json: string): void {
   if (utf8(json).length > VALUE_BYTES_MAX) throw new ConfigMistake(TOO_LARGE);
+}
+
+/** Returns the JSON of a merged file or a list of variables. */
+export function encodeDelivery(delivery: unknown): string {
+  const json = JSON.stringify(delivery);
+  if (json.length <= DELIVERY_CHARS_MAX) return json;
+  throw new ConfigMistake(`a merged file, or all variables, may have ${DELIVERY_CHARS_MAX} characters: deliver it as JSON`);
 }
 
 /** Stops at the first limit, so it ends soon even if YAML's aliases have put the same branch into the tree a billion times. */

@@ -55,7 +55,7 @@ function readPair(text: string, previousEnd: number, start: number, origin: Orig
   const valueEnd = skip(VALUE, text, valueStart);
   const end = skip(DANGLING, text, valueEnd);
 
-  const value = decode(text, valueStart, valueEnd);
+  const value = decodeProperty(text, valueStart, valueEnd);
   const node = {
     kind: 'scalar',
     origin,
@@ -66,10 +66,10 @@ function readPair(text: string, previousEnd: number, start: number, origin: Orig
   const above = readComments(text, previousEnd, { start, end: text.length });
   const comments = above?.filter((comment) => !DOCUMENT_SEPARATOR.test(comment));
   const field = { node, origin, key: text.slice(start, keyEnd), comments, place: { start, valueStart, end } };
-  return [decode(text, start, keyEnd), field];
+  return [decodeProperty(text, start, keyEnd), field];
 }
 
-function decode(text: string, start: number, end: number): string {
+export function decodeProperty(text: string, start: number, end: number): string {
   const written = text.slice(start, end);
   if (!written.includes('\\')) return written;
 

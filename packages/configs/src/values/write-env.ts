@@ -74,10 +74,11 @@ class Order {
     const needed = new Set(
       assignments.filter(({ name, field }) => finalRanks.get(name) === field.node.origin.rank),
     );
-    const readers = new Map(assignments.map((assignment) => [assignment, [] as Assignment[]]));
+    const readers = new Map<Assignment, Assignment[]>();
     for (const assignment of needed) {
       for (const referent of assignment.referents.values()) {
         needed.add(referent);
+        if (!readers.has(referent)) readers.set(referent, []);
         readers.get(referent)?.push(assignment);
       }
     }

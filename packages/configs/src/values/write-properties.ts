@@ -1,5 +1,6 @@
 import { escapeAsUtf16, extendPath } from '@muster/contract';
 import { findListName, type Leaf, putLeaf } from './flat.ts';
+import { decodeProperty } from './read-properties.ts';
 import { insertComments, insertLines, joinLines, removeSpan, type Splice } from './splices.ts';
 import {
   type Collection,
@@ -20,15 +21,11 @@ export function writeProperties(root: Collection): string {
 export function editProperties({ text, documents }: Source, wanted: Collection): Splice[] {
   const { fields, entries = [] } = documents[0].node as Collection;
   const properties = listProperties(wanted);
-  const keptKeys = new Set(
-    [...fields].filter(([name]) => properties.has(name as string)).map(([, { key }]) => key),
-  );
+  const isGone = ({ key = '' }: Field) => !properties.has(decodeProperty(key, 0, key.length));
 
-  const splices = entries
-    .filter(({ key }) => !keptKeys.has(key))
-    .map(({ place }) => [removeSpan(text, place as Place)]);
+  const splices = entries.filter(isGone).map(({ place }) => [removeSpan(text, place as Place)]);
   for (const [name, old] of fields) {
-    const now = properties.get(name as string);
+    const now = properties.get(name as string)?.field;
     if (!now || now.node === old.node) continue;
 
     const { start, valueStart, end } = old.place as Place;
@@ -40,7 +37,7 @@ export function editProperties({ text, documents }: Source, wanted: Collection):
     ]);
   }
 
-  const lines = [...properties].filter(([name]) => !fields.has(name)).flatMap(writeLines);
+  const lines = properties.entries().filter(([name]) => !fields.has(name)).flatMap(writeLines).toArray();
   const gap = lines.length > 0 && isContinued(text) ? [''] : [];
   return [...splices.flat(), ...insertLines(text, text.length, [...gap, ...lines])];
 }
@@ -49,7 +46,7 @@ export function editProperties({ text, documents }: Source, wanted: Collection):
 export const isContinued = (text: string): boolean => /\\(?:\r\n?|\n)?$/.test(text.slice(-3));
 
 /** The names are those of Spring, such as `limits.rate` and `hosts[0]`. A member that is `null` is left out. */
-function listProperties(root: Collection): Map<string, Field> {
+function listProperties(root: Collection): Map<string, Leaf> {
   const leaves = new Map<string, Leaf>();
   const visit = (name: string, path: string, field: Field, isItem: boolean): void => {
     const { node } = field;
@@ -67,19 +64,25 @@ function listProperties(root: Collection): Map<string, Field> {
   };
   for (const [name, field] of root.fields) visit(String(name), extendPath('', name), field, false);
 
-  // A list comes from one layer, however the layers spell it.
-  const ranks = new Map<string, number>();
-  for (const [name, { field }] of leaves) {
-    const list = findListName(name);
-    ranks.set(list, Math.max(ranks.get(list) ?? 0, field.node.origin.rank));
-  }
-  const shown = [...leaves].filter(
-    ([name, { field }]) => !isNull(field.node) && field.node.origin.rank === ranks.get(findListName(name)),
-  );
-  return new Map(shown.map(([name, { field }]) => [name, field]));
+  dropOutdated(leaves);
+  return leaves;
 }
 
-function writeLines([name, field]: readonly [string, Field]): string[] {
+/** A list comes from one layer, however the layers spell it. */
+function dropOutdated(leaves: Map<string, Leaf>): void {
+  const getRank = (leaf: Leaf | undefined) => leaf?.field.node.origin.rank ?? 0;
+  const ranks = new Map<string, number>();
+  for (const [name, leaf] of leaves) {
+    const list = findListName(name);
+    if (list !== name) ranks.set(list, Math.max(ranks.get(list) ?? getRank(leaves.get(list)), getRank(leaf)));
+  }
+
+  for (const [name, leaf] of leaves) {
+    if (isNull(leaf.field.node) || getRank(leaf) < (ranks.get(findListName(name)) ?? 0)) leaves.delete(name);
+  }
+}
+
+function writeLines([name, { field }]: readonly [string, Leaf]): string[] {
   const key = (field.origin.format === 'properties' && field.key) || escapeText(name, /[\\ =:#!]/g);
   return [...listComments(field, 'properties'), `${key}=${writeValue(field.node as Scalar)}`];
 }

@@ -1,7 +1,7 @@
 /**
  * `node --expose-gc test/tools/bench/configs/merging.ts [--quick]`
  *
- * Measures how the time of a merge grows with its size. The layer changes every tenth field of the default, and adds as many.
+ * Measures how the CPU time of a merge grows with its size. The layer changes every tenth field of the default, and adds as many.
  * It names each format in which ten times the size takes more than twelve times as long.
  */
 import { parseArgs } from 'node:util';
@@ -54,9 +54,10 @@ function createStack(format: keyof typeof WRITERS, count: number): Promise<Layer
 /** Ten small merges are timed together, so that both sizes pay for as much garbage. */
 async function time(stack: readonly Layer[], target: Target | undefined, times: number): Promise<number> {
   globalThis.gc?.();
-  const startMs = performance.now();
+  const start = process.threadCpuUsage();
   for (let run = 0; run < times; run++) await deliver(stack, target);
-  return (performance.now() - startMs) / times;
+  const { user, system } = process.threadCpuUsage(start);
+  return (user + system) / 1000 / times;
 }
 
 const formatCount = (count: number) => `${count.toLocaleString('en')} fields`;

@@ -12,13 +12,13 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Keys are read as strings, as they are for the fields of a struct. A scalar becomes a string that tells its type too.
+// Any key or scalar becomes a string that tells its type too.
 type value struct{ content any }
 
 func (v *value) UnmarshalYAML(node *yaml.Node) (err error) {
 	switch node.Kind {
 	case yaml.MappingNode:
-		v.content, err = decode[map[string]*value](node)
+		v.content, err = decodeMap(node)
 	case yaml.SequenceNode:
 		v.content, err = decode[[]*value](node)
 	default:
@@ -30,6 +30,15 @@ func (v *value) UnmarshalYAML(node *yaml.Node) (err error) {
 
 func (v *value) MarshalJSON() ([]byte, error) {
 	return json.Marshal(v.content)
+}
+
+func decodeMap(node *yaml.Node) (map[string]*value, error) {
+	members, err := decode[map[any]*value](node)
+	described := map[string]*value{}
+	for key, member := range members {
+		described[fmt.Sprintf("%T %v", key, key)] = member
+	}
+	return described, err
 }
 
 func decode[T any](node *yaml.Node) (result T, err error) {
