@@ -42,7 +42,9 @@ export function checkValueSize(json: string): void {
 export function encodeDelivery(delivery: unknown): string {
   const json = JSON.stringify(delivery);
   if (json.length <= DELIVERY_CHARS_MAX) return json;
-  throw new ConfigMistake(`a merged file, or all variables, may have ${DELIVERY_CHARS_MAX} characters: deliver it as JSON`);
+  throw new ConfigMistake(
+    `a merged file, or all variables, may have ${DELIVERY_CHARS_MAX} characters: deliver it as JSON`,
+  );
 }
 
 /** Stops at the first limit, so it ends soon even if YAML's aliases have put the same branch into the tree a billion times. */
