@@ -8,5 +8,5 @@ export type { WriteOptions } from './store/commands.ts';
 export { type LayerId, listLayers, type Selection, toLayerKey } from './store/layer-id.ts';
 export type { Value } from './store/merged-values.ts';
 export type { Change, Version } from './store/records.ts';
-export { ConfigMistake } from './values/mistake.ts';
+export { ConfigMistake } from './values/syntax/mistake.ts';
 export { createConfigWorker } from './worker/config-worker.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import type { Worker } from 'node:worker_threads';
-import { ConfigMistake } from '../../../packages/configs/src/values/mistake.ts';
+import { ConfigMistake } from '../../../packages/configs/src/values/syntax/mistake.ts';
 import { type Question, unwrap } from '../../../packages/configs/src/worker/messages.ts';
 import { TaskThread, type ThreadLimits } from '../../../packages/configs/src/worker/task-thread.ts';
 

@@ -9,7 +9,7 @@ import {
   type ConfigMistake as Mistake,
 } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
-import { ConfigMistake } from '../values/mistake.ts';
+import { ConfigMistake } from '../values/syntax/mistake.ts';
 import type { ConfigWorker } from '../worker/config-worker.ts';
 import { getVersion, noSuchLayer, omitUndefined, requireValid } from './history.ts';
 import { describeLayer, type LayerId, toLayerId, toLayerKey } from './layer-id.ts';

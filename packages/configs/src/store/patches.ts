@@ -2,7 +2,7 @@
 import { sleep } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
-import { ConfigMistake } from '../values/mistake.ts';
+import { ConfigMistake } from '../values/syntax/mistake.ts';
 import { type Edit, parseFiles } from './edits.ts';
 import { noSuchLayer } from './history.ts';
 import { describeLayer, type LayerId, toLayerId } from './layer-id.ts';

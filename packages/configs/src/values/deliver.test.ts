@@ -11,7 +11,7 @@ import {
   toLayer,
 } from '../../test/promise.ts';
 import { deliver, type Target } from './deliver.ts';
-import { closeYaml } from './edit-yaml.ts';
+import { closeYaml } from './formats/edit-yaml.ts';
 import { parseConfig } from './parse.ts';
 
 type Written = readonly [ConfigFormat, string];

@@ -1,15 +1,15 @@
 /** Makes what a reader gets from a stack of layers: one value, a file, or variables. */
 import { type ConfigFormat, dropByteOrderMark } from '@muster/contract';
-import { isFileFormat, type OpenText, openText } from './formats.ts';
+import { isFileFormat, type OpenText, openText } from './formats/formats.ts';
+import { listVariables } from './formats/variables.ts';
+import { type FileFormat, writeFile } from './formats/write.ts';
+import { isContinued } from './formats/write-properties.ts';
 import { mergeLayers, mergeNodes } from './layers.ts';
-import { encodeDelivery } from './limits.ts';
-import { ConfigMistake } from './mistake.ts';
-import { normalizeText } from './splices.ts';
-import { type Node, toNode } from './syntax.ts';
-import { readTree } from './tree.ts';
-import { listVariables } from './variables.ts';
-import { type FileFormat, writeFile } from './write.ts';
-import { isContinued } from './write-properties.ts';
+import { encodeDelivery } from './syntax/limits.ts';
+import { ConfigMistake } from './syntax/mistake.ts';
+import { normalizeText } from './syntax/splices.ts';
+import { type Node, toNode } from './syntax/syntax.ts';
+import { readTree } from './syntax/tree.ts';
 
 /** A stored text. */
 export type Layer = {
@@ -106,7 +106,7 @@ function listTexts(layers: readonly ReadLayer[], target: FileFormat): string[] {
 const endLine = (text: string) => (/[\r\n]$/.test(text) ? text : `${text}\n`);
 
 async function joinYaml(texts: readonly string[]): Promise<string> {
-  const { closeYaml } = await import('./edit-yaml.ts');
+  const { closeYaml } = await import('./formats/edit-yaml.ts');
   const parts = texts.map((text, at) => {
     const start = normalizeText(text).replace(/^(?:[ \t]*(?:#[^\n]*)?\n)*/, '');
     const marker = start.startsWith('%') ? '...\n' : /^---\s/.test(start) ? '' : '---\n';

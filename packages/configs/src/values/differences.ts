@@ -1,6 +1,6 @@
 import { abridged } from '@muster/base';
 import { extendPath, JsonText } from '@muster/contract';
-import { readTree, type Tree, writeTree } from './tree.ts';
+import { readTree, type Tree, writeTree } from './syntax/tree.ts';
 
 type Difference = {
   /** A path such as `limits.rate`. That of the whole value is empty. */

@@ -8,12 +8,12 @@ export {
   summarizeFields,
   toCanonicalJson,
 } from './differences.ts';
-export { parseEnvFile, parseRawEnvFile } from './env-file.ts';
+export { parseEnvFile, parseRawEnvFile } from './formats/env-file.ts';
+export { toVariables } from './formats/variables.ts';
+export { writeConfig } from './formats/write.ts';
 export { listOrigins, mergeLayers } from './layers.ts';
-export { CONFIG_BYTES_MAX } from './limits.ts';
-export { ConfigMistake } from './mistake.ts';
 export { checkPlainJson, parseConfig } from './parse.ts';
 export { type FieldEdit, patchText } from './patch.ts';
 export { checkStacks, type StackedLayer } from './stacks.ts';
-export { toVariables } from './variables.ts';
-export { writeConfig } from './write.ts';
+export { CONFIG_BYTES_MAX } from './syntax/limits.ts';
+export { ConfigMistake } from './syntax/mistake.ts';

@@ -1,8 +1,8 @@
 /** Layers come with the lowest first. Objects merge by name, and everything else is replaced, also by `null`. */
 import { extendPath } from '@muster/contract';
-import { findListName } from './flat.ts';
-import type { Field, Node, Step } from './syntax.ts';
-import { readTree, type Tree, writeTree } from './tree.ts';
+import { findListName } from './syntax/flat.ts';
+import type { Field, Node, Step } from './syntax/syntax.ts';
+import { readTree, type Tree, writeTree } from './syntax/tree.ts';
 
 type Origin = {
   readonly path: string;

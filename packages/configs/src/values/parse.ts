@@ -1,13 +1,13 @@
 import { orElse } from '@muster/base';
 import { type ConfigFormat, dropByteOrderMark } from '@muster/contract';
-import { isFileFormat, openText } from './formats.ts';
-import { checkTextSize, checkTree, checkValueSize } from './limits.ts';
-import { ConfigMistake, refuseAt } from './mistake.ts';
-import { parseJson } from './parse-json.ts';
-import { normalizeText } from './splices.ts';
-import { toTree } from './syntax.ts';
-import { type Tree, writeTree } from './tree.ts';
-import type { FileFormat } from './write.ts';
+import { isFileFormat, openText } from './formats/formats.ts';
+import { parseJson } from './formats/parse-json.ts';
+import type { FileFormat } from './formats/write.ts';
+import { checkTextSize, checkTree, checkValueSize } from './syntax/limits.ts';
+import { ConfigMistake, refuseAt } from './syntax/mistake.ts';
+import { normalizeText } from './syntax/splices.ts';
+import { toTree } from './syntax/syntax.ts';
+import { type Tree, writeTree } from './syntax/tree.ts';
 
 /** The line between the two sides is left out, because it also underlines a heading. */
 const CONFLICT_MARKER = /(?<![^\r\n\ufeff])(?:<{7}|>{7})(?: |\r|\n|$)/;
@@ -42,7 +42,7 @@ async function convert(format: ConfigFormat, text: string): Promise<string> {
 
   // A text with nothing but comments is an empty object, so that it changes nothing as a layer.
   const [tree = new Map(), ...others] = await parseDocuments(format, text);
-  checkTree(others.length === 0 ? tree : new Map([tree, ...others].map((one, at) => [String(at), one])));
+  checkTree(others.length === 0 ? tree : new Map([tree, ...others].map((root, at) => [String(at), root])));
   return others.length === 0 ? writeTree(tree) : JSON.stringify(text);
 }
 
@@ -54,7 +54,7 @@ function convertJson(text: string): string {
 
 async function parseDocuments(format: FileFormat, text: string): Promise<Tree[]> {
   // An alias is not copied before the limits have been checked.
-  if (format === 'yaml') return (await import('./parse-yaml.ts')).parseYaml(normalizeText(text));
+  if (format === 'yaml') return (await import('./formats/parse-yaml.ts')).parseYaml(normalizeText(text));
   return (await openText(format, text, 0)).documents.map(({ node }) => toTree(node));
 }
 

@@ -1,13 +1,13 @@
 /** Changes single fields of a text. */
 import { type ConfigFormat, extendPath } from '@muster/contract';
-import { toCapitals } from './assignments.ts';
-import { findListName } from './flat.ts';
-import { type EditableFormat, isFileFormat, openText } from './formats.ts';
-import { checkTextSize, DEPTH_MAX, TOO_DEEP } from './limits.ts';
-import { ConfigMistake, describeField } from './mistake.ts';
+import { toCapitals } from './formats/assignments.ts';
+import { type EditableFormat, isFileFormat, openText } from './formats/formats.ts';
 import { parseConfig } from './parse.ts';
-import { type Collection, type Field, isNull, type Node, type Step, toNode } from './syntax.ts';
-import { readTree } from './tree.ts';
+import { findListName } from './syntax/flat.ts';
+import { checkTextSize, DEPTH_MAX, TOO_DEEP } from './syntax/limits.ts';
+import { ConfigMistake, describeField } from './syntax/mistake.ts';
+import { type Collection, type Field, isNull, type Node, type Step, toNode } from './syntax/syntax.ts';
+import { readTree } from './syntax/tree.ts';
 
 export type FieldEdit = {
   /** Such as `limits.rate`, `hosts[0]` or `labels["app.kubernetes.io"]`. */

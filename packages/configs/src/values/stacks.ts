@@ -1,11 +1,11 @@
 /** Finds the layers that would not do what their authors mean, once they lie on top of each other. */
 import { extendPath } from '@muster/contract';
 import { hasDocuments, type Layer, type Target } from './deliver.ts';
-import { findListName } from './flat.ts';
-import { openText } from './formats.ts';
-import { ConfigMistake, describeField } from './mistake.ts';
-import { isNull, type Node, type Step } from './syntax.ts';
-import { readTree, type Tree } from './tree.ts';
+import { openText } from './formats/formats.ts';
+import { findListName } from './syntax/flat.ts';
+import { ConfigMistake, describeField } from './syntax/mistake.ts';
+import { isNull, type Node, type Step } from './syntax/syntax.ts';
+import { readTree, type Tree } from './syntax/tree.ts';
 
 export type StackedLayer = Layer & {
   /** What a message calls it. */

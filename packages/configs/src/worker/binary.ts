@@ -1,5 +1,5 @@
 import { encodeBinaryValue } from '@muster/contract';
-import { ConfigMistake } from '../values/mistake.ts';
+import { ConfigMistake } from '../values/syntax/mistake.ts';
 import { hashSource, hashValue } from './hashes.ts';
 
 /** In base64, this still fits into one request to the store. */

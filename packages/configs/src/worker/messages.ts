@@ -1,6 +1,6 @@
 /** What the main thread and a worker thread send each other. */
 import { KvError } from '@muster/contract';
-import { ConfigMistake } from '../values/mistake.ts';
+import { ConfigMistake } from '../values/syntax/mistake.ts';
 import type { TASKS } from './tasks.ts';
 
 export type Tasks = typeof TASKS;

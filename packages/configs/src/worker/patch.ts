@@ -2,7 +2,7 @@
 import { isObject } from '@muster/base';
 import { type ConfigFormat, extendPath } from '@muster/contract';
 import { ConfigMistake, type FieldEdit, parseConfig, patchText } from '../values/index.ts';
-import { type Members, readTree, writeTree } from '../values/tree.ts';
+import { type Members, readTree, writeTree } from '../values/syntax/tree.ts';
 
 const EXPECTED = 'expected a JSON merge patch, or a list such as [{"path": "limits.rate", "value": "30"}]';
 

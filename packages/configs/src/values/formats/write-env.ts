@@ -1,7 +1,7 @@
-/** What was written in a `.env` keeps its spelling. Shells, Compose and the dotenv libraries disagree about escapes, so nothing else gets one. */
-import { type Assignment, listAssignments, listLines } from './assignments.ts';
-import { DEPTH_MAX } from './limits.ts';
-import { ConfigMistake, describeField } from './mistake.ts';
+/** What was written in a `.env` keeps its spelling. Shells, Compose and the dotenv libraries disagree about escapes, so nothing else gets assignment. */
+
+import { DEPTH_MAX } from '../syntax/limits.ts';
+import { ConfigMistake, describeField } from '../syntax/mistake.ts';
 import {
   findIndent,
   findRemarkEnd,
@@ -11,8 +11,16 @@ import {
   joinLines,
   removeSpan,
   type Splice,
-} from './splices.ts';
-import { type Field, findSpelling, listComments, type Node, type Place, type Source } from './syntax.ts';
+} from '../syntax/splices.ts';
+import {
+  type Field,
+  findSpelling,
+  listComments,
+  type Node,
+  type Place,
+  type Source,
+} from '../syntax/syntax.ts';
+import { type Assignment, listAssignments, listLines } from './assignments.ts';
 import { toText } from './variables.ts';
 
 const PLAIN = /^[\w.,:/@%+-]*$/;
@@ -30,8 +38,10 @@ export function writeEnv(merged: Node, layers: readonly Node[]): string {
 export function editEnv({ text, documents }: Source, merged: Node, layers: readonly Node[]): Splice[] {
   const assignments = listAssignments(merged, layers);
   const order = new Order(assignments);
-  const byNode = new Map(assignments.map((one) => [one.field.node, one]));
-  const finals = new Map(assignments.filter(({ isFinal }) => isFinal).map((one) => [one.name, one]));
+  const byNode = new Map(assignments.map((assignment) => [assignment.field.node, assignment]));
+  const finals = new Map(
+    assignments.filter(({ isFinal }) => isFinal).map((assignment) => [assignment.name, assignment]),
+  );
   const lines = listLines(documents[0].node);
   const lastLines = new Map(lines);
 
@@ -84,7 +94,7 @@ class Order {
     }
 
     const latest = new Map<string, Assignment>();
-    for (const assignment of assignments.filter((one) => needed.has(one))) {
+    for (const assignment of assignments.filter((assignment) => needed.has(assignment))) {
       const previous = latest.get(assignment.name);
       const outdated = previous ? [previous, ...(readers.get(previous) ?? [])] : [];
       this.#waiting.set(assignment, [...outdated, ...assignment.referents.values()]);

@@ -1,9 +1,9 @@
 /** The variables of merged layers, and what each `${NAME}` in a `.env` among them refers to. */
 import { extendPath } from '@muster/contract';
-import { type Leaf, putLeaf } from './flat.ts';
-import { ConfigMistake, describeField } from './mistake.ts';
+import { type Leaf, putLeaf } from '../syntax/flat.ts';
+import { ConfigMistake, describeField } from '../syntax/mistake.ts';
+import { type Collection, type Field, isNull, type Node } from '../syntax/syntax.ts';
 import type { EnvScalar } from './read-env.ts';
-import { type Collection, type Field, isNull, type Node } from './syntax.ts';
 
 export type Assignment = Leaf & {
   readonly name: string;

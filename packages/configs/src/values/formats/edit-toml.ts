@@ -1,6 +1,5 @@
 import { extendPath } from '@muster/contract';
-import { editBrackets } from './edit-brackets.ts';
-import type { Table } from './read-toml.ts';
+import { editBrackets } from '../syntax/edit-brackets.ts';
 import {
   findIndent,
   insertAt,
@@ -9,7 +8,7 @@ import {
   joinLines,
   removeSpan,
   type Splice,
-} from './splices.ts';
+} from '../syntax/splices.ts';
 import {
   type Collection,
   compareFields,
@@ -21,7 +20,8 @@ import {
   type Source,
   type Span,
   type Step,
-} from './syntax.ts';
+} from '../syntax/syntax.ts';
+import type { Table } from './read-toml.ts';
 import { listMembers, writeInline, writeKey, writePair } from './write-toml.ts';
 
 /** A table's path for messages, and its keys for a header. */

@@ -1,7 +1,6 @@
 import { escapeAsUtf16, extendPath } from '@muster/contract';
-import { findListName, type Leaf, putLeaf } from './flat.ts';
-import { decodeProperty } from './read-properties.ts';
-import { insertComments, insertLines, joinLines, removeSpan, type Splice } from './splices.ts';
+import { findListName, type Leaf, putLeaf } from '../syntax/flat.ts';
+import { insertComments, insertLines, joinLines, removeSpan, type Splice } from '../syntax/splices.ts';
 import {
   type Collection,
   type Field,
@@ -12,7 +11,8 @@ import {
   type Scalar,
   type Source,
   toNode,
-} from './syntax.ts';
+} from '../syntax/syntax.ts';
+import { decodeProperty } from './read-properties.ts';
 
 export function writeProperties(root: Collection): string {
   return joinLines([...listProperties(root)].flatMap(writeLines));

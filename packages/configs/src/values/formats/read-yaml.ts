@@ -7,8 +7,7 @@ import {
   SCALAR_STYLE,
   type YamlSyntax,
 } from '@muster/files/yaml';
-import { explainMistakes, resolveScalar } from './parse-yaml.ts';
-import { readComments, skip } from './splices.ts';
+import { readComments, skip } from '../syntax/splices.ts';
 import {
   type Collection,
   type Field,
@@ -19,7 +18,8 @@ import {
   type Span,
   type Step,
   toNode,
-} from './syntax.ts';
+} from '../syntax/syntax.ts';
+import { explainMistakes, resolveScalar } from './parse-yaml.ts';
 
 type EventOf<Name extends keyof typeof EVENT_ID> = Extract<Event, { type: (typeof EVENT_ID)[Name] }>;
 

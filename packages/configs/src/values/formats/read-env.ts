@@ -1,13 +1,13 @@
+import { ConfigMistake } from '../syntax/mistake.ts';
+import { readComments } from '../syntax/splices.ts';
+import type { Field, Origin, Scalar, Source, Step } from '../syntax/syntax.ts';
 import { parseEnvFile } from './env-file.ts';
-import { ConfigMistake } from './mistake.ts';
-import { readComments } from './splices.ts';
-import type { Field, Origin, Scalar, Source, Step } from './syntax.ts';
 
 /** A value of a `.env`. In its `template`, `LITERAL_DOLLAR` stands for a dollar sign that quotes or a backslash protect. */
 export type EnvScalar = Scalar & { readonly template?: string };
 
 /** A text is well-formed, so it has no half of a surrogate pair. */
-export const LITERAL_DOLLAR = '\udc24';
+const LITERAL_DOLLAR = '\udc24';
 
 export const restoreDollars = (template: string): string => template.replace(/\udc24/gu, '$');
 

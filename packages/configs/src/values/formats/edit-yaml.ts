@@ -1,7 +1,6 @@
 import { orElse } from '@muster/base';
 import { extendPath, JsonText } from '@muster/contract';
-import { editBrackets } from './edit-brackets.ts';
-import { readYaml, type YamlSource } from './read-yaml.ts';
+import { editBrackets } from '../syntax/edit-brackets.ts';
 import {
   applySplices,
   findIndent,
@@ -13,8 +12,16 @@ import {
   removeSpan,
   type Splice,
   skip,
-} from './splices.ts';
-import { type Collection, compareFields, type Field, listComments, type Node, type Place } from './syntax.ts';
+} from '../syntax/splices.ts';
+import {
+  type Collection,
+  compareFields,
+  type Field,
+  listComments,
+  type Node,
+  type Place,
+} from '../syntax/syntax.ts';
+import { readYaml, type YamlSource } from './read-yaml.ts';
 import { writeBlock, writeBlockEntry, writeFlow, writeFlowEntry, writeYaml } from './write-yaml.ts';
 
 const COMMENT_LINES = /(?:[ \t]*(?:#[^\n]*)?\n)*/y;

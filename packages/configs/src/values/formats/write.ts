@@ -1,9 +1,9 @@
 /** Writes whole files. The writers keep to a small part of each format, on which all its readers agree. Libraries would round numbers. */
 import type { ConfigFormat } from '@muster/contract';
-import { ConfigMistake } from './mistake.ts';
-import { checkWellFormed } from './strings.ts';
-import { type Collection, type Node, toNode } from './syntax.ts';
-import { readTree } from './tree.ts';
+import { ConfigMistake } from '../syntax/mistake.ts';
+import { checkWellFormed } from '../syntax/strings.ts';
+import { type Collection, type Node, toNode } from '../syntax/syntax.ts';
+import { readTree } from '../syntax/tree.ts';
 import { writeEnv } from './write-env.ts';
 import { writeProperties } from './write-properties.ts';
 import { writeToml } from './write-toml.ts';

@@ -1,9 +1,9 @@
 import { JsonText } from '@muster/contract';
 import { describeRepeatedName } from '@muster/files';
 import { printParseErrorCode, visit } from 'jsonc-parser';
-import { DEPTH_MAX, TOO_DEEP, TOO_MANY_VALUES, VALUES_MAX } from './limits.ts';
-import { refuseAt } from './mistake.ts';
-import type { Members, Tree } from './tree.ts';
+import { DEPTH_MAX, TOO_DEEP, TOO_MANY_VALUES, VALUES_MAX } from '../syntax/limits.ts';
+import { refuseAt } from '../syntax/mistake.ts';
+import type { Members, Tree } from '../syntax/tree.ts';
 
 const CAUSES: Record<ReturnType<typeof printParseErrorCode>, string> = {
   InvalidSymbol: 'this is not JSON: a name, a string, NaN or Infinity needs double quotes',

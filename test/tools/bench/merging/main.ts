@@ -1,5 +1,5 @@
 /**
- * `node --expose-gc test/tools/bench/configs/merging.ts [--quick]`
+ * `node --expose-gc test/tools/bench/merging/main.ts [--quick]`
  *
  * Measures how the CPU time of a merge grows with its size. The layer changes every tenth field of the default, and adds as many.
  * It names each format in which ten times the size takes more than twelve times as long.

@@ -1,7 +1,14 @@
 /** What was written as YAML keeps its spelling. Anything else is written so that readers of YAML 1.1 and 1.2 get the same value. */
 import { extendPath, JsonText } from '@muster/contract';
-import { writeString } from './strings.ts';
-import { type Field, findSpelling, listComments, type Node, type Scalar, type Step } from './syntax.ts';
+import { writeString } from '../syntax/strings.ts';
+import {
+  type Field,
+  findSpelling,
+  listComments,
+  type Node,
+  type Scalar,
+  type Step,
+} from '../syntax/syntax.ts';
 
 const PLAIN_KEY = /^(?!(?:y|n|yes|no|on|off|true|false|null)$)[a-z][\w-]*$/i;
 

@@ -4,9 +4,9 @@ import { test } from 'node:test';
 import { parseEnv } from 'node:util';
 import { orElse } from '@muster/base';
 import { parseAnyNames } from '@muster/contract';
-import { fc } from '../../../../test/support/fast-check.ts';
-import { awkwardObject, awkwardStrings, awkwardText } from '../../test/values.ts';
-import { parseConfig } from './parse.ts';
+import { fc } from '../../../../../test/support/fast-check.ts';
+import { awkwardObject, awkwardStrings, awkwardText } from '../../../test/values.ts';
+import { parseConfig } from '../parse.ts';
 import { writeConfig } from './write.ts';
 
 const SAMPLE = '{"on":"no","id":9223372036854775807,"limits":{"rate":1e3,"off":null},"hosts":[{"a":"é b"}]}';

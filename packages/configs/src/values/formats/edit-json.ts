@@ -1,8 +1,8 @@
 /** Only a patch edits JSON. Readers get a merged value without comments, because most of them could not read those. */
 import { JsonText } from '@muster/contract';
 import { type Node as JsonNode, parseTree } from 'jsonc-parser';
-import { editBrackets } from './edit-brackets.ts';
-import type { Splice } from './splices.ts';
+import { editBrackets } from '../syntax/edit-brackets.ts';
+import type { Splice } from '../syntax/splices.ts';
 import {
   type Collection,
   compareFields,
@@ -14,8 +14,8 @@ import {
   type Step,
   toNode,
   toTree,
-} from './syntax.ts';
-import { writeTree } from './tree.ts';
+} from '../syntax/syntax.ts';
+import { writeTree } from '../syntax/tree.ts';
 
 /** The text must be valid. */
 export function readJson(text: string, origin: Origin): Source {

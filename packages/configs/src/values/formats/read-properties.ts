@@ -1,7 +1,7 @@
 /** Reads as Java's `Properties.load` does, where the last of a repeated name wins, and splits documents as Spring Boot does. */
-import { refuseAt } from './mistake.ts';
-import { readComments, skip } from './splices.ts';
-import type { Field, Origin, Source, Step } from './syntax.ts';
+import { refuseAt } from '../syntax/mistake.ts';
+import { readComments, skip } from '../syntax/splices.ts';
+import type { Field, Origin, Source, Step } from '../syntax/syntax.ts';
 
 const CONTINUATION = String.raw`\\\n[ \t\f]*(?![ \t\f])`;
 const GAP = String.raw`(?:[ \t\f]+|${CONTINUATION})*`;

@@ -1,10 +1,10 @@
 /** smol-toml checks a text and decodes its strings. It has no syntax tree and rounds numbers, so the tree is built here, from valid TOML. */
 import { parse, TomlError } from 'smol-toml';
-import { DEPTH_MAX, TOO_DEEP, TOO_MANY_VALUES, VALUES_MAX } from './limits.ts';
-import { refuseAt } from './mistake.ts';
-import { toJsonNumber } from './numbers.ts';
-import { readComments, skip } from './splices.ts';
-import type { Collection, Field, Node, Origin, Scalar, Source, Span, Step } from './syntax.ts';
+import { DEPTH_MAX, TOO_DEEP, TOO_MANY_VALUES, VALUES_MAX } from '../syntax/limits.ts';
+import { refuseAt } from '../syntax/mistake.ts';
+import { toJsonNumber } from '../syntax/numbers.ts';
+import { readComments, skip } from '../syntax/splices.ts';
+import type { Collection, Field, Node, Origin, Scalar, Source, Span, Step } from '../syntax/syntax.ts';
 
 /** A table may be spread over a whole text. */
 export type Table = Collection & {

@@ -5,10 +5,10 @@ import {
   resolveCore,
   type Scalar as YamlScalar,
 } from '@muster/files/yaml';
-import { ConfigMistake } from './mistake.ts';
-import { toJsonNumber } from './numbers.ts';
-import type { Scalar } from './syntax.ts';
-import type { Tree } from './tree.ts';
+import { ConfigMistake } from '../syntax/mistake.ts';
+import { toJsonNumber } from '../syntax/numbers.ts';
+import type { Scalar } from '../syntax/syntax.ts';
+import type { Tree } from '../syntax/tree.ts';
 
 type Refuse = (problem: string) => never;
 

@@ -44,7 +44,7 @@ function createLocator(original: string, text: string): (offset: number) => numb
   };
 }
 
-export function findLineEnd(text: string, offset: number): number {
+function findLineEnd(text: string, offset: number): number {
   const end = text.indexOf('\n', offset);
   return end < 0 ? text.length : end;
 }

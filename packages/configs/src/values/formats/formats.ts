@@ -1,8 +1,9 @@
 /** Each format reads a text into the syntax tree, and rewrites that text so that it has another tree. */
+
+import { applySplices, normalizeText } from '../syntax/splices.ts';
+import type { Node, Origin, Source } from '../syntax/syntax.ts';
 import { readEnv } from './read-env.ts';
 import { readProperties } from './read-properties.ts';
-import { applySplices, normalizeText } from './splices.ts';
-import type { Node, Origin, Source } from './syntax.ts';
 import { type FileFormat, requireMap } from './write.ts';
 import { editEnv } from './write-env.ts';
 import { editProperties } from './write-properties.ts';

@@ -1,9 +1,9 @@
 /** TOML has no `null`, so such a member is left out. */
 import { extendPath, JsonText } from '@muster/contract';
-import { ConfigMistake, describeField } from './mistake.ts';
-import { joinLines } from './splices.ts';
-import { writeString } from './strings.ts';
-import { type Collection, type Field, findSpelling, isNull, type Node, type Step } from './syntax.ts';
+import { ConfigMistake, describeField } from '../syntax/mistake.ts';
+import { joinLines } from '../syntax/splices.ts';
+import { writeString } from '../syntax/strings.ts';
+import { type Collection, type Field, findSpelling, isNull, type Node, type Step } from '../syntax/syntax.ts';
 
 export function writeToml(root: Collection): string {
   const lines: string[] = [];

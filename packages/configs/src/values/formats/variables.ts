@@ -1,11 +1,11 @@
 /** A value as environment variables. A server lists them, and `musterd` decides whether its program may get them. */
 import { createObject, utf8 } from '@muster/base';
+import { DEPTH_MAX, VALUE_BYTES_MAX } from '../syntax/limits.ts';
+import { ConfigMistake, describeField } from '../syntax/mistake.ts';
+import { type Node, toNode, toTree } from '../syntax/syntax.ts';
+import { readTree, writeTree } from '../syntax/tree.ts';
 import { type Assignment, listAssignments } from './assignments.ts';
-import { DEPTH_MAX, VALUE_BYTES_MAX } from './limits.ts';
-import { ConfigMistake, describeField } from './mistake.ts';
 import { type EnvScalar, restoreDollars } from './read-env.ts';
-import { type Node, toNode, toTree } from './syntax.ts';
-import { readTree, writeTree } from './tree.ts';
 
 type Variable = {
   readonly name: string;
