@@ -1,4 +1,4 @@
-/** What was written in a `.env` keeps its spelling. Shells, Compose and the dotenv libraries disagree about escapes, so nothing else gets assignment. */
+/** What was written in a `.env` keeps its spelling. Shells, Compose and the dotenv libraries disagree about escapes, so nothing else gets one. */
 
 import { DEPTH_MAX } from '../syntax/limits.ts';
 import { ConfigMistake, describeField } from '../syntax/mistake.ts';
