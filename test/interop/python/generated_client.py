@@ -136,11 +136,14 @@ assert call("delete_config", "shop", ns="staging").layers[0].deleted
 assert read_config("shop", ns="staging") == {"rate": 10, "burst": 5}
 
 put_text("shop", "yaml", "rate: 20\nburst: 5", note="for the sale")
-diff = call("diff_config", "shop", from_=1, to=2)
+diff = call("diff_config", "shop", from_="1", to="2")
 assert [(field.path, field.before, field.after) for field in diff.differences] == [("rate", "10", "20")]
 assert call("list_config_versions", "shop").versions[0].note == "for the sale"
 assert call("roll_back_config", "shop", version=1).layers[0].restores == 1
 assert read_config("shop")["rate"] == 10
+call("patch_config", "shop", ns="test", body=m.JsonObject.from_dict({"rate": 2}))
+call("patch_config", "shop", ns="test", body=[m.ConfigFieldEdit("burst", "7")], if_version=1)
+assert read_config("shop", ns="test") == {"rate": 2, "burst": 7}
 
 # A reader that does not answer the offer keeps the change under way.
 tag = send("get_config", "shop", reader="py").headers["etag"]

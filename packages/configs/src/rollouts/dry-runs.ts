@@ -94,7 +94,7 @@ function describeAnswers(situation: Situation, { layers }: Proposal): Answers {
   return { ...summary, ...(reason && { reason }), ...(ignored.length > 0 && { ignored }) };
 }
 
-/** Whoever has not judged the value is `pending`, as is a reader at a server that knows no dry runs. */
+/** A reader that has not checked the value is `pending`, also if it is at a server that knows no dry runs. */
 function getFinalAnswer({ proposed }: ReaderFacts, isSecret: boolean): NonNullable<ReaderFacts['proposed']> {
   // The number of readers whose value would change must not confirm a guess of a secret.
   if (proposed === 'same') return isSecret ? 'accepted' : 'same';

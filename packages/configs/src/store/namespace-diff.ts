@@ -24,7 +24,7 @@ export async function diffNamespaces(
   if (layers.length === 0) throw noSuchLayer(from);
   await access.checkHistory(layers, call);
 
-  // Whoever may publish a secret in one namespace must not learn whether another has the same value.
+  // A client that may publish a secret in one namespace must not learn whether another has the same value.
   const secrets = layers.filter(({ secret }) => secret);
   const permissions = await Promise.all(secrets.map((id) => access.mayReadSecret(id, call)));
   const isHidden = permissions.includes(false);

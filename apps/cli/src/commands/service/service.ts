@@ -34,11 +34,6 @@ export function readNamespace({ flags, io }: Call): string {
   return (given.namespace ?? readVariables(fields, io.env, given).namespace ?? DEFAULT_NAMESPACE) as string;
 }
 
-/** Returns the namespace of the flag, or `undefined` if the command line has none. */
-export function readNamespaceFlag({ flags }: Call): string | undefined {
-  return readFieldFlags({ namespace: NAME_FIELDS.namespace }, flags).namespace as string | undefined;
-}
-
 export const openRegistry = (call: Call): Promise<RegistryClient> =>
   call.connectRegistry(readNamespace(call));
 

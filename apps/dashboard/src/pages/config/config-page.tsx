@@ -47,7 +47,6 @@ export function ConfigPage({ layer }: { readonly layer: Layer }) {
   const origins = useLoaded((signal) => json(configs.layers(layer), signal).catch(ifMissing), [], [versions]);
 
   const [dialog, open] = useState<OpenDialog>();
-  const close = () => open(undefined);
   const mayChange = mayPublish(layer) && source.data !== undefined;
   const hasFields = origins.data?.values.some(({ path }) => path !== '');
   const offer = (name: OpenDialog, text: string) => (
@@ -98,15 +97,25 @@ export function ConfigPage({ layer }: { readonly layer: Layer }) {
           onClose={() => setQuery({ edit: undefined })}
         />
       )}
-      {dialog === 'rollback' && source.data && <RollBack layer={layer} now={source.data} onClose={close} />}
-      {typeof dialog === 'number' && source.data && (
-        <RollBack layer={layer} now={source.data} version={dialog} onClose={close} />
+      {dialog !== undefined && source.data && (
+        <LayerDialog dialog={dialog} layer={layer} now={source.data} onClose={() => open(undefined)} />
       )}
-      {dialog === 'delete' && source.data && <DeleteLayer layer={layer} now={source.data} onClose={close} />}
-      {dialog === 'patch' && <PatchLayer layer={layer} onClose={close} />}
-      {dialog === 'layer' && <NewLayer name={layer.name} onClose={close} />}
     </>
   );
+}
+
+type DialogProps = {
+  readonly dialog: OpenDialog;
+  readonly layer: Layer;
+  readonly now: SourceState;
+  readonly onClose: () => void;
+};
+
+function LayerDialog({ dialog, ...props }: DialogProps) {
+  if (dialog === 'layer') return <NewLayer name={props.layer.name} onClose={props.onClose} />;
+  if (dialog === 'patch') return <PatchLayer {...props} />;
+  if (dialog === 'delete') return <DeleteLayer {...props} />;
+  return dialog === 'rollback' ? <RollBack {...props} /> : <RollBack {...props} version={dialog} />;
 }
 
 function LayerLink({ layer }: { readonly layer: ConfigSummary['layers'][number] }) {
