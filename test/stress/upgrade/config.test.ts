@@ -86,7 +86,10 @@ test('at an earlier member, this SDK uses the cache of the earlier one, or says 
   t.after(() => upgraded.stop('SIGKILL'));
   await upgraded.start();
   await until(() => /plain key.*config set orders/.test(warnings.join()));
-  await send(muster, configs.set({ name: 'orders' }, { text: '{ "rate": 2 }' }, { now: true }));
+  await send(
+    muster,
+    configs.set({ name: 'orders', ns: 'default' }, { text: '{ "rate": 2 }' }, { now: true }),
+  );
   await until(() => config.value.rate === 2);
 });
 
