@@ -67,9 +67,9 @@ export function listSections(checkout?: string): Section[] {
       commands: [
         { args: ['configs/serving.ts'] },
         { args: ['configs/main.ts'], quick: ['--readers=20', '--rounds=1', '--seconds=4'] },
-        { args: ['--expose-gc', 'merging/main.ts'] },
       ],
     },
+    { name: 'merging', heading: 'Merging layers', commands: [{ args: ['--expose-gc', 'merging/main.ts'] }] },
     { name: 'calls', heading: 'Calls by name', commands: [{ args: ['--expose-gc', 'calls/main.ts'] }] },
     {
       name: 'counting',
