@@ -1,4 +1,4 @@
-/** Opens the keys that real releases have stored with `test/tools/stored-data/configs.ts`, each at its own revision. */
+/** Opens the keys that real releases have stored with `test/tools/stored-configs/main.ts`, each at its own revision. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';

@@ -37,7 +37,7 @@ export function summarize(
   return abridgeFields(disclose(before, after, shows), charsMax);
 }
 
-export function abridgeFields(differences: readonly ConfigDifference[], charsMax: number): ConfigFields {
+function abridgeFields(differences: readonly ConfigDifference[], charsMax: number): ConfigFields {
   let chars = 0;
   const named = differences.filter(({ path }) => (chars += path.length + 3) <= charsMax);
   const { more = 0, ...fields } = summarizeFields(named);

@@ -1,6 +1,6 @@
 /**
  * Has a release store configurations, and writes all its keys as a fixture of `packages/configs/test/earlier-releases.test.ts`:
- * `node test/tools/stored-data/configs.ts COMMIT FIXTURE`. The commit is 4a030255 or 28890b87.
+ * `node test/tools/stored-configs/main.ts COMMIT FIXTURE`. The commit is 4a030255 or 28890b87.
  */
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
