@@ -144,12 +144,12 @@ describe('a patch', () => {
   test('keeps a change that was promoted while the worker had its text', async (t) => {
     const server = await startWithValue();
     const { run } = inlineWorker;
-    const overtake: typeof run = async (requester, task, ...args) => {
+    const overtake: typeof run = (requester, task, ...args) => {
       if (task !== 'patch') return run(requester, task, ...args);
 
       mock.restore();
-      await server.configs.set({ ...toId('orders'), format: 'json', text: '{"rate":2}' }, DONE, OWN);
-      return run(requester, task, ...args);
+      const newer = { ...toId('orders'), format: 'json', text: '{"rate":2}' } as const;
+      return server.configs.set(newer, DONE, OWN).then(() => run(requester, task, ...args));
     };
     const { mock } = t.mock.method(inlineWorker, 'run', overtake);
 

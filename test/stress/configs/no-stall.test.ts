@@ -90,7 +90,8 @@ test('a change and a dry run of a default layer that 100 namespaces follow', asy
 
 test('an apply of many files, up to the limits and past them', async (t) => {
   const { apply } = await startMeasured(t);
-  const listSmall = (count: number, text: string) => listFiles(count, (at) => ({ name: `small/${at}`, text }));
+  const listSmall = (count: number, text: string) =>
+    listFiles(count, (at) => ({ name: `small/${at}`, text }));
   const count = new Prng(SEED).int(2500, 3000);
 
   await apply(200, listSmall(count, writeFields(20, 1)), '?dryRun=true');
