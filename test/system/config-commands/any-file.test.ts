@@ -20,7 +20,7 @@ const FILES = {
   'prompt.md': ['prompt', Buffer.from('\uFEFFRules\n=======\nBe brief.\n\n')],
   'tls.crt': ['tls.crt', Buffer.from('certificate\n')],
   'tls.key': ['tls.key', Buffer.from('key\n')],
-  'trust.p12': ['trust', EVERY_BYTE],
+  'trust.p12': ['trust.p12', EVERY_BYTE],
 } as const;
 const ENTRIES = Object.entries(FILES).map(([file, [name, bytes]]) => ({ file, name, bytes }));
 
@@ -68,7 +68,7 @@ test('the commands, REST and the SDK write and read them', async (t) => {
 
   await ctl.config('apply', folder);
   for (const { name, bytes } of ENTRIES) assert.deepEqual(await read(name), bytes, name);
-  assert.deepEqual(await get('trust', '--namespace=prod'), EVERY_BYTE);
+  assert.deepEqual(await get('trust.p12', '--namespace=prod'), EVERY_BYTE);
   assert.deepEqual(await get('prompt', '--source'), FILES['prompt.md'][1]);
 
   await ctl.config('set', 'by-file', '--file', join(folder, 'trust.p12'));

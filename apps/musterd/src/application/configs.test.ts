@@ -124,21 +124,7 @@ test('only the named files of the folder count, in the namespaces of the service
   const includes = (path: string) =>
     isSelected(selection, path.split('/').filter(Boolean), path.endsWith('/'));
 
-  const chosen = [
-    'api.yaml',
-    'dev/',
-    'dev/api.json',
-    'default/tenants/',
-    'dev/tenants/eu/',
-    'dev/tenants/eu/a.toml',
-  ];
-  const others = [
-    'database.yml',
-    'api.yaml.example',
-    'locales/',
-    'prod/api.yaml',
-    'dev/api/',
-    'tenants/a.toml',
-  ];
+  const chosen = ['api', 'dev/', 'dev/api', 'default/tenants/', 'dev/tenants/eu/', 'dev/tenants/eu/a'];
+  const others = ['database', 'api.yaml', 'locales/', 'prod/api', 'dev/api/', 'tenants/a'];
   assert.deepEqual([...chosen, ...others].filter(includes), chosen);
 });

@@ -42,7 +42,9 @@ test('hidden files, backups and READMEs are left out, and a hidden .env is named
   const litter = ['.env', '.git/config.txt', '#a.yaml#', 'a.yaml~', 'a.yaml.ORIG', 'prod/Thumbs.db'];
   const folder = makeFolder(
     t,
-    Object.fromEntries([...litter, 'README', 'prod/README.md'].map((name) => [name, ''])),
+    Object.fromEntries(
+      [...litter, 'README', 'prod/README.md', 'LICENSE', 'a_BACKUP_12.yaml'].map((name) => [name, '']),
+    ),
   );
 
   assert.deepEqual(await readConfigFolder(folder), { files: [], skipped: [join(folder, '.env')] });
@@ -68,12 +70,12 @@ test('any other file is a configuration, and keeps an extension that alone tells
     'default Caddyfile text',
     'prod shop toml',
     'prod tls.key text',
-    'prod trust binary',
+    'prod trust.p12 binary',
     'default prompt text',
     'default shop.md text',
     'default shop yaml',
     'default tls.crt text',
-    'default trust binary',
+    'default trust.p12 binary',
   ]);
   const { files } = await readConfigFolder(
     folder,
@@ -84,6 +86,16 @@ test('any other file is a configuration, and keeps an extension that alone tells
     files.map(({ name }) => name),
     ['tls.crt'],
   );
+});
+
+test('a key or a certificate has the same name without its neighbour', async (t) => {
+  const folder = makeFolder(t, { 'tls.KEY': 'key', 'edge.crt': 'certificate', 'edge.conf': 'text' });
+
+  assert.deepEqual(await listLayers(folder), [
+    'default edge text',
+    'default edge.crt text',
+    'default tls.KEY text',
+  ]);
 });
 
 test('a mounted ConfigMap has each file once', async (t) => {
@@ -135,5 +147,6 @@ test('a folder that is missing, or too large, is refused', async (t) => {
   truncateSync(join(folder, 'large.txt'), APPLY_BYTES_MAX + 1);
 
   await assert.rejects(readConfigFolder(folder), /32 MiB/);
+  await assert.rejects(readConfigFolder(join(folder, 'large.txt')), /it is a file: .* --file/);
   await assert.rejects(readConfigFolder(join(folder, 'none')), /cannot read the folder .*ENOENT/);
 });

@@ -18,10 +18,15 @@ import { Failure, refuseFile } from '../../process/failure.ts';
 /** A server takes no larger request. */
 export const APPLY_BYTES_MAX = 32 * 1024 * 1024;
 const ENTRIES_MAX = 50_000;
+const NO_FOLDER = 'it is a file: publish one with config set NAME --file';
 
 /** Hidden files, which include the `..data` of a mounted ConfigMap, and what editors and file managers leave behind. */
 const LITTER = /^[.#]|~$|\.(bak|old|orig|rej|save|swp|tmp)$|^(thumbs\.db|desktop\.ini)$/i;
-const DOCUMENTATION = /^readme(\.|$)/i;
+/** git's mergetool puts these copies beside a file with a conflict. */
+const MERGE_COPY = /_(BACKUP|BASE|LOCAL|REMOTE)_\d+(\.|$)/;
+const DOCUMENTATION = /^readme(\.|$)|^(LICENSE|CODEOWNERS)(\.md)?$/i;
+/** Keys and certificates come in sets with one stem, whose parts are added, removed and kept secret one by one. */
+const KEY_OR_CERTIFICATE = /\.(cer|crl|crt|csr|der|jks|key|p12|pem|pfx|pub)$/i;
 /** Such a file may be meant as a layer, or hold a developer's own passwords. */
 const HIDDEN_ENV = /^\.env(\.|$)/i;
 
@@ -59,7 +64,9 @@ export async function readConfigFolder(
   await collectPaths(walk, [], []).catch((error) => {
     throw error instanceof Failure
       ? error
-      : new Failure(`cannot read the folder ${folder}: ${error.message}`);
+      : new Failure(
+          `cannot read the folder ${folder}: ${error.code === 'ENOTDIR' ? NO_FOLDER : error.message}`,
+        );
   });
 
   const { problems, skipped } = walk;
@@ -119,6 +126,9 @@ type Walk = {
   count: number;
 };
 
+const isMeantAsConfig = (name: string): boolean =>
+  ![LITTER, MERGE_COPY, DOCUMENTATION].some((pattern) => pattern.test(name));
+
 /** `parents` are the real paths of the folders above `path`, by which a loop of links is found. */
 async function collectPaths(walk: Walk, path: readonly string[], parents: readonly string[]): Promise<void> {
   const folder = join(walk.folder, ...path);
@@ -130,7 +140,7 @@ async function collectPaths(walk: Walk, path: readonly string[], parents: readon
 
   const names = (await readdir(folder)).sort();
   walk.skipped.push(...names.filter((name) => HIDDEN_ENV.test(name)).map((name) => join(folder, name)));
-  for (const name of names.filter((name) => !LITTER.test(name) && !DOCUMENTATION.test(name))) {
+  for (const name of names.filter(isMeantAsConfig)) {
     if (++walk.count > ENTRIES_MAX) throw refuseSize(walk.folder);
 
     const file = join(folder, name);
@@ -143,11 +153,12 @@ async function collectPaths(walk: Walk, path: readonly string[], parents: readon
 }
 
 /**
- * Takes the extensions off the paths. Files whose extension names no format keep it if that alone tells them from another file,
- * as with `tls.crt` and `tls.key`. All namespaces count, so that a file has the same name in each.
+ * Takes the extensions off the paths, apart from those of keys and certificates. Another file whose extension names no format keeps
+ * it if that alone tells it from a neighbour, as `shop.md` beside `shop.yaml` does. All namespaces count, so that a file has the same name in each.
  */
 function nameEntries(entries: readonly Entry[]): Entry[] {
-  const toStem = ({ path }: Entry) => [...path.slice(0, -1), parse(path.at(-1) as string).name];
+  const toStem = ({ path, file }: Entry) =>
+    KEY_OR_CERTIFICATE.test(file) ? path : [...path.slice(0, -1), parse(path.at(-1) as string).name];
   const toName = (entry: Entry) =>
     toStem(entry)
       .slice(entry.path.length > 1 ? 1 : 0)
