@@ -46,6 +46,23 @@ test('a layer goes with its file, also the last of a namespace, and those of oth
   assert.deepEqual(await apply(server, SHOP, { a: 'x: 1', b: 'x: 1' }), ['b@default written']);
 });
 
+test('a new file is a secret in a folder of secrets, or in the place of one', async () => {
+  const server = await startAlone();
+  const toFile = (name: string, secret?: true) =>
+    ({ ...toId(name), format: 'yaml', text: 'x: 1', secret }) as const;
+  const listSecrets = async (owner: string, ...files: ReturnType<typeof toFile>[]) => {
+    const { layers } = await server.wait(server.configs.apply({ files, owner }, {}, OWN));
+    return layers.filter(({ secret, deleted }) => secret && !deleted).map(({ name }) => name);
+  };
+
+  await listSecrets(SHOP, toFile('db', true));
+  assert.deepEqual(await listSecrets(SHOP, toFile('db'), toFile('api')), ['api']);
+
+  await listSecrets(BILLING, toFile('rates'), toFile('bank', true));
+  assert.deepEqual(await listSecrets(BILLING, toFile('rates'), toFile('bank'), toFile('fees')), []);
+  assert.deepEqual(await listSecrets(BILLING, toFile('rates'), toFile('fees'), toFile('iban')), ['iban']);
+});
+
 test('a request for some names, namespaces or a lane deletes nothing beyond them', async () => {
   const server = await startAlone();
   await apply(server, SHOP, { a: 'x: 1', b: 'x: 1', 'a@prod': 'x: 1', 'a@test': 'x: 1' });

@@ -69,7 +69,23 @@ export class ApplyPlanner {
       if (fate === 'delete') edits.push({ ...toLayerId(found.latest), applied: true });
       else if (fate !== 'keep') drift.push(toDrift(found, fate));
     }
-    return { edits, drift };
+    return { edits: this.#holdsSecrets(edits) ? edits.map((edit) => this.#hideIfNew(edit)) : edits, drift };
+  }
+
+  /** Tells whether a new file may be a secret without saying so: the folder has had only secrets, or a secret's file may have been renamed. */
+  #holdsSecrets(edits: readonly Edit[]): boolean {
+    const isSecret = ({ name }: LayerId): boolean => this.#table.isSecret(name);
+    if (edits.some((edit) => !edit.content && isSecret(edit))) return true;
+
+    // A request for some names does not show the whole folder.
+    if (this.#request.names) return false;
+    const known = edits.filter((edit) => findProvenance(this.#table, edit)?.isApplied);
+    return known.length > 0 && known.every(isSecret);
+  }
+
+  #hideIfNew(edit: Edit): Edit {
+    const isNew = edit.content !== undefined && !this.#table.isConfig(edit.name);
+    return isNew ? { ...edit, secret: edit.secret ?? true } : edit;
   }
 
   async #decideFile(
