@@ -89,7 +89,7 @@ async function readLayer(layer: Layer, rank: number, holdsDocuments: boolean): P
 function isConditional(node: Node, name = ''): boolean {
   if (name.startsWith(CONDITION)) return true;
   if (node.kind !== 'map' || !CONDITION.startsWith(name)) return false;
-  return node.fields.entries().some(([step, field]) => isConditional(field.node, `${name}${step}.`));
+  return [...node.fields].some(([step, field]) => isConditional(field.node, `${name}${step}.`));
 }
 
 /** A layer in the file's format stays as it was written. Each document of another layer becomes a text of its own. */

@@ -65,7 +65,7 @@ type Patience = {
 };
 
 type Conditions = {
-  /** The write is refused with status 412 unless the layer is at this version, or with 0 does not exist. Default: none. */
+  /** The number of the version at which the layer must be, or 0 if it must not exist. Otherwise the write gets status 412. Default: none. */
   readonly ifVersion?: number | undefined;
   /** The `ETag` of `get` or `source`. The write is refused with status 412 unless that is still current. Default: none. */
   readonly ifMatch?: string | undefined;

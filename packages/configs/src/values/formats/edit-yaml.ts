@@ -55,7 +55,7 @@ function areAlike(a: Node, b: Node): boolean {
   }
   if (a.kind === 'scalar' || b.kind !== a.kind || a.fields.size !== b.fields.size) return false;
 
-  return a.fields.entries().every(([step, { node }]) => {
+  return [...a.fields].every(([step, { node }]) => {
     const other = b.fields.get(step);
     return other !== undefined && areAlike(node, other.node);
   });

@@ -37,11 +37,7 @@ export function editProperties({ text, documents }: Source, wanted: Collection):
     ]);
   }
 
-  const lines = properties
-    .entries()
-    .filter(([name]) => !fields.has(name))
-    .flatMap(writeLines)
-    .toArray();
+  const lines = [...properties].filter(([name]) => !fields.has(name)).flatMap(writeLines);
   const gap = lines.length > 0 && isContinued(text) ? [''] : [];
   return [...splices.flat(), ...insertLines(text, text.length, [...gap, ...lines])];
 }
