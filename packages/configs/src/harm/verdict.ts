@@ -115,7 +115,7 @@ function evaluateSources(findings: Findings, isLate: boolean): (readonly [Source
   const { calls, overlapping, outgoing, called } = findings;
   // Peers that come and go during a deployment would lower a mean.
   const countUsualCalls = (side: Side): number => findMedian(called[side].map(([, count]) => count));
-  const load = countUsualCalls('candidate') / countUsualCalls('control');
+  const load = called.control.length > 0 ? countUsualCalls('candidate') / countUsualCalls('control') : 1;
   const evaluateIncoming = (source: Source): [Source, Verdict] => {
     const { evidence, past } = source;
     return [source, evaluate({ evidence, past, standard: STANDARDS.setting, load, isLate })];
