@@ -24,7 +24,7 @@ describe('ended logins in front of etcd 3.7.5', { skip: program === undefined },
     const signal = AbortSignal.timeout(50_000);
     const response = await fetch(`${gateway.url}/v1/watch?prefix=secrets/`, { signal });
     anonymous = response.text().catch(String);
-    await prepare(etcd.url);
+    await prepare(etcd.url, gateway.url);
   });
   after(() => Promise.all([gateway?.stop('SIGKILL'), etcd?.stop()]));
 
