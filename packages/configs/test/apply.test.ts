@@ -49,7 +49,7 @@ test('a layer goes with its file, also the last of a namespace, and those of oth
 test('a new file is a secret in a folder of secrets, or in the place of one', async () => {
   const server = await startAlone();
   const toFile = (name: string, secret?: true) =>
-    ({ ...toId(name), format: 'yaml', text: 'x: 1', secret }) as const;
+    ({ name, format: 'yaml', text: 'x: 1', ...(secret && { secret }) }) as const;
   const listSecrets = async (owner: string, ...files: ReturnType<typeof toFile>[]) => {
     const { layers } = await server.wait(server.configs.apply({ files, owner }, {}, OWN));
     return layers.filter(({ secret, deleted }) => secret && !deleted).map(({ name }) => name);
