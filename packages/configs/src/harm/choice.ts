@@ -59,7 +59,8 @@ export function rankInstances(
   return candidates.sort((a, b) => findDifference(b.merits, a.merits)).map(({ id }) => id);
 }
 
-export const findMedian = (values: number[]) => values.sort((a, b) => a - b)[(values.length - 1) >> 1] ?? 0;
+export const findMedian = (values: number[]): number =>
+  values.sort((a, b) => a - b)[(values.length - 1) >> 1] ?? 0;
 
 const findDifference = (a: readonly number[], b: readonly number[]) =>
   a.map((merit, at) => merit - (b[at] ?? 0)).find((difference) => difference !== 0) ?? 0;
