@@ -21,7 +21,7 @@ describe('the trial of a configuration', () => {
     const reason = await trials.expectRollback('orders', PAGE_SIZES.fails);
     assert.match(
       reason,
-      /calls to orders-\d fail more often: POST \/items (from \S+ )?got 500 .* to the other instances/,
+      /calls to orders-\d fail more often: POST \/items (from program harm\.test\.ts )?got 500 .* to the other instances/,
     );
     assert.ok(counts.failed > 0);
     assert.equal(children.filter((child) => listPageSizes(child).includes(PAGE_SIZES.fails)).length, 1);
