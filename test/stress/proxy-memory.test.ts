@@ -13,7 +13,7 @@ import { Project } from '../support/application.ts';
 import { Child } from '../support/child.ts';
 import { type MusterCluster, startMuster } from '../support/muster.ts';
 import { addInstance, awaitOutput } from '../support/musterd-proxy.ts';
-import { installed, nodes, packed, plainEnv } from '../support/packed.ts';
+import { installed, packed, plainEnv } from '../support/packed.ts';
 import { freePorts } from '../support/ports.ts';
 import { createInstance, openRequest, VERSIONS, type Version } from '../system/proxy/stage.ts';
 import { residentBytes } from '../tools/bench/servers.ts';
@@ -71,44 +71,42 @@ async function transfer(client: Version, port: number, method: string): Promise<
   return (method === 'GET' ? countBytes(body) : text(body).then(Number)).finally(cancel);
 }
 
-for (const node of nodes()) {
-  test(`on Node ${node.version}, it holds ${IDLE_MB_MAX} MB when idle, and ${PEAK_MB_MAX} MB for bodies of 1 GB`, {
-    timeout: 1_800_000,
-  }, async (t) => {
-    const ports = await freePorts(2);
-    const upstreams = VERSIONS.flatMap((version, i) => ['--upstream', `${SERVICES[version]}=${ports[i]}`]);
-    const program = [
-      'node',
-      '-e',
-      'require("node:http").createServer((_, out) => out.end()).listen(process.env.PORT)',
-    ];
-    const env = { ...plainEnv(node), MUSTER_ENDPOINTS: cluster.endpoints.join() };
-    const child = new Child(
-      join(project, 'node_modules/.bin/musterd'),
-      ['run', 'shop', ...upstreams, '--', ...program],
-      { env, cwd: project },
-    );
-    t.after(() => child.stop());
-    const check = (line: 'VmRSS' | 'VmHWM', mostMb: number, what: string) => {
-      const status = readFileSync(`/proc/${child.process.pid}/status`, 'utf8');
-      const mb = Math.round((Number(new RegExp(`${line}:\\s+(\\d+)`).exec(status)?.[1]) * 1024) / 1e6);
-      t.diagnostic(`${what}: ${mb} MB`);
-      assert.ok(mb <= mostMb, `${what}: ${mb} MB`);
-    };
-    await awaitOutput(child, /is registered at/);
-    // Whatever runs every few seconds has run by then.
-    await pause(10_000);
-    check('VmRSS', IDLE_MB_MAX, 'idle');
-    for (const [i, instance] of VERSIONS.entries()) {
-      for (const client of VERSIONS) {
-        for (const method of ['GET', 'PUT']) {
-          assert.equal(await transfer(client, ports[i] as number, method), BODY_BYTES);
-          check('VmHWM', PEAK_MB_MAX - 1, `${method} from ${client} to ${instance}`);
-        }
+test(`it holds ${IDLE_MB_MAX} MB when idle, and ${PEAK_MB_MAX} MB for bodies of 1 GB`, {
+  timeout: 1_800_000,
+}, async (t) => {
+  const ports = await freePorts(2);
+  const upstreams = VERSIONS.flatMap((version, i) => ['--upstream', `${SERVICES[version]}=${ports[i]}`]);
+  const program = [
+    'node',
+    '-e',
+    'require("node:http").createServer((_, out) => out.end()).listen(process.env.PORT)',
+  ];
+  const env = { ...plainEnv(), MUSTER_ENDPOINTS: cluster.endpoints.join() };
+  const child = new Child(
+    join(project, 'node_modules/.bin/musterd'),
+    ['run', 'shop', ...upstreams, '--', ...program],
+    { env, cwd: project },
+  );
+  t.after(() => child.stop());
+  const check = (line: 'VmRSS' | 'VmHWM', mostMb: number, what: string) => {
+    const status = readFileSync(`/proc/${child.process.pid}/status`, 'utf8');
+    const mb = Math.round((Number(new RegExp(`${line}:\\s+(\\d+)`).exec(status)?.[1]) * 1024) / 1e6);
+    t.diagnostic(`${what}: ${mb} MB`);
+    assert.ok(mb <= mostMb, `${what}: ${mb} MB`);
+  };
+  await awaitOutput(child, /is registered at/);
+  // Whatever runs every few seconds has run by then.
+  await pause(10_000);
+  check('VmRSS', IDLE_MB_MAX, 'idle');
+  for (const [i, instance] of VERSIONS.entries()) {
+    for (const client of VERSIONS) {
+      for (const method of ['GET', 'PUT']) {
+        assert.equal(await transfer(client, ports[i] as number, method), BODY_BYTES);
+        check('VmHWM', PEAK_MB_MAX - 1, `${method} from ${client} to ${instance}`);
       }
     }
-  });
-}
+  }
+});
 
 test(`up and its registry hold ${UP_ANONYMOUS_MB_MAX} MB for eleven services that get calls`, {
   timeout: 300_000,

@@ -7,9 +7,6 @@ import { Child } from './child.ts';
 import { MUSTERD } from './programs.ts';
 import { until } from './until.ts';
 
-/** The Node that runs the proxy. It may be an older one than the Node that runs the test. */
-const PROXY_NODE = process.env.PROXY_NODE ?? process.execPath;
-
 /** Keeps the machine's own proxy away from a child. */
 export const NO_PROXY_VARIABLES: NodeJS.ProcessEnv = Object.fromEntries(
   Object.keys(process.env)
@@ -32,7 +29,7 @@ export async function startProxy(
   env: NodeJS.ProcessEnv = {},
 ) {
   const listen = flags.includes('--listen') ? [] : ['--listen', '0'];
-  const child = new Child(PROXY_NODE, [MUSTERD, 'proxy', ...listen, ...flags], {
+  const child = new Child(process.execPath, [MUSTERD, 'proxy', ...listen, ...flags], {
     env: { ...NO_PROXY_VARIABLES, MUSTER_ENDPOINTS: endpoint, ...env },
   });
   const port = Number((await awaitOutput(child, /serves all services at \S+:(\d+)\n/))[1]);

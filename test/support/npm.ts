@@ -1,6 +1,6 @@
 /** Packages from npm's registry, for tests of what others install. */
 import { execFile } from 'node:child_process';
-import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -8,8 +8,6 @@ import { temporaryDirectory } from './at-exit.ts';
 import { plainEnv } from './packed.ts';
 
 const run = promisify(execFile);
-/** Caches downloaded Node binaries, which are more than 100 MB each. */
-const NODES = fileURLToPath(new URL('../../node_modules/.muster-nodes', import.meta.url));
 const GRPC_JS_XDS = fileURLToPath(
   new URL('../../node_modules/.cache/muster-test/grpc-js-xds-1.14.1', import.meta.url),
 );
@@ -21,22 +19,6 @@ export async function projectWith(...packages: readonly string[]): Promise<strin
   writeFileSync(join(directory, 'package.json'), '{ "private": true, "type": "module" }\n');
   await install(directory, packages);
   return directory;
-}
-
-/** Returns the path of this exact version of Node, downloading it if needed. */
-export async function nodeOf(version: string): Promise<string> {
-  const home = join(NODES, version);
-  const program = join(home, 'node_modules/node/bin/node');
-  if (existsSync(program)) return program;
-  mkdirSync(NODES, { recursive: true });
-  const directory = temporaryDirectory(`node-${version}`, NODES);
-  writeFileSync(join(directory, 'package.json'), '{ "private": true }\n');
-  await install(directory, [`node@${version}`]);
-  // Another test file may have fetched the same version in the meantime, and may be running it.
-  if (existsSync(program)) return program;
-  rmSync(home, { recursive: true, force: true });
-  renameSync(directory, home);
-  return program;
 }
 
 /** Returns a project that has grpc-js with xDS, and installs it if needed. It is too large to be a dependency. */
@@ -54,11 +36,7 @@ export async function grpcJsXdsProject(): Promise<string> {
 export async function install(directory: string, packages: readonly string[]): Promise<void> {
   const options = ['--no-audit', '--no-fund', '--prefer-offline', '--fetch-retries=1'];
   // Drop the options that the npm running this test has passed down in the environment.
-  const env = Object.fromEntries(
-    Object.entries(plainEnv({ version: process.version, directory: dirname(process.execPath) })).filter(
-      ([name]) => !/^npm_/i.test(name),
-    ),
-  );
+  const env = Object.fromEntries(Object.entries(plainEnv()).filter(([name]) => !/^npm_/i.test(name)));
   await run('npm', ['install', ...options, ...packages], { cwd: directory, env }).catch((error) => {
     const said = `${error.stdout}${error.stderr}`;
     const why = UNREACHABLE.test(said)

@@ -12,7 +12,7 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { basename, delimiter, dirname, join } from 'node:path';
+import { basename, delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { NAMES, PUBLISHED } from '../../apps/dev/src/release/published.ts';
@@ -109,24 +109,13 @@ function bytesBelow(path: string): number {
     .reduce((sum, entry) => sum + statSync(join(entry.parentPath, entry.name)).size, 0);
 }
 
-export type NodeVersion = { readonly version: string; readonly directory: string };
-
-/** The Node that runs this test, and the one that the machine has for everybody, where that is another one. */
-export function nodes(): readonly NodeVersion[] {
-  const own = { version: process.version, directory: dirname(process.execPath) };
-  const directory = machinePath().find((one) => existsSync(join(one, 'node')));
-  if (directory === undefined) return [own];
-  const version = execFileSync(join(directory, 'node'), ['--version'], { encoding: 'utf8' }).trim();
-  return version === own.version ? [own] : [{ version, directory }, own];
-}
-
 /** What the npm and the test runner around this test have set, but for how the registry is reached. */
 const FOREIGN = /^(npm_(?!config_)|NODE_(OPTIONS|COMPILE_CACHE|TEST_CONTEXT|V8_COVERAGE)|MUSTER|ETCD)/;
 
-/** The environment of somebody's terminal, with this Node first. */
-export function plainEnv(node?: NodeVersion): NodeJS.ProcessEnv {
+/** The environment of somebody's terminal. */
+export function plainEnv(): NodeJS.ProcessEnv {
   const foreign = Object.keys(process.env).filter((name) => FOREIGN.test(name));
-  const path = [...(node ? [node.directory] : []), ...machinePath()].join(delimiter);
+  const path = machinePath().join(delimiter);
   const NODE_EXTRA_CA_CERTS = process.env.DOWNLOAD_CA_CERTS || process.env.NODE_EXTRA_CA_CERTS;
   // What is undefined is not given on.
   return {

@@ -1,4 +1,4 @@
-// It must run before anything is installed: plain JavaScript, Node 20 or newer, no dependencies.
+// It must run before anything is installed: plain JavaScript, no dependencies.
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -67,8 +67,8 @@ if (!Object.hasOwn(PROGRAMS, target)) {
   console.error(`expected one of ${Object.keys(PROGRAMS).join(', ')}, got ${target ?? 'nothing'}`);
   process.exit(2);
 }
-if (Number(process.versions.node.split('.')[0]) < 20) {
-  console.error(`Muster needs Node 20 or newer to start; this is ${process.versions.node}.`);
+if (Number(process.versions.node.split('.')[0]) < 26) {
+  console.error(`Muster needs Node 26 or newer; this is ${process.versions.node}.`);
   process.exit(2);
 }
 

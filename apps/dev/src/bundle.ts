@@ -64,7 +64,8 @@ export async function bundle({ entries, outDir, platform, format, dependencies }
     format: format ?? 'esm',
     clean: !isCommonJs,
     platform,
-    target: 'es2022',
+    // The SDK also runs in browsers, not all of which know `using`.
+    target: platform === 'node' ? 'node26' : 'es2025',
     outExtensions: () => (isCommonJs ? { js: '.cjs', dts: '.d.cts' } : { js: '.js' }),
     dts: isCommonJs,
     // This package's main file hides its `require` calls from bundlers.

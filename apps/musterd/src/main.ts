@@ -1,8 +1,8 @@
 #!/usr/bin/env node
 // Check the Node version before importing anything that an older Node could not parse.
-const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
-if (major < 20 || (major === 20 && minor < 19)) {
-  console.error(`musterd needs Node 20.19 or newer, and this is Node ${process.versions.node}.
+const { node, bun, deno } = process.versions;
+if (!bun && !deno && Number.parseInt(node, 10) < 26) {
+  console.error(`musterd needs Node 26 or newer, and this is Node ${node}.
 Install a newer one from https://nodejs.org.`);
   process.exitCode = 1;
 } else {

@@ -8,7 +8,7 @@ export function requireNode(): void {
   const { versions } = process;
   const runtime = 'bun' in versions ? 'Bun' : 'deno' in versions ? 'Deno' : undefined;
   if (runtime === undefined) return;
-  const remedy = 'Install Node 20.19 or newer, and start it with `npx --no-install musterd`';
+  const remedy = 'Install Node 26 or newer, and start it with `npx --no-install musterd`';
   throw new StartRefused(
     `Muster's server needs Node, and this is ${runtime}. ${remedy}. Your own programs can stay on ${runtime}.`,
   );

@@ -8,8 +8,7 @@ import { type Client, connect } from '@muster/sdk';
 import { WebSocket, WebSocketServer } from 'ws';
 import { Child } from '../../support/child.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
-import { nodeOf } from '../../support/npm.ts';
-import { IS_STRESS, sampleCases } from '../../support/stress.ts';
+import { sampleCases } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { envOf, installExample, rollingRestart, spawnInstance } from './stack.ts';
 
@@ -47,11 +46,11 @@ describe('calls by name through node:http', () => {
   });
 
   /** Runs `app` in a process of its own, so that no example profits from another's `install()`. */
-  async function startCaller(t: TestContext, app: string, node = process.execPath) {
+  async function startCaller(t: TestContext, app: string) {
     const source = `${app}
       import { createServer } from 'node:http';
       const server = createServer(app).listen(0, '127.0.0.1', () => console.log('port', server.address().port));`;
-    const child = new Child(node, ['--input-type=module', '-e', source], {
+    const child = new Child(process.execPath, ['--input-type=module', '-e', source], {
       cwd,
       env: envOf(cluster.endpoints),
     });
@@ -85,27 +84,21 @@ describe('calls by name through node:http', () => {
     });
   }
 
-  for (const version of IS_STRESS ? ['20.19.0', '24.21.0'] : ['20.19.0']) {
-    test(`node:http and axios pass a dead instance, and report none, on Node ${version}`, async (t) => {
-      const node = await nodeOf(version);
-      const calls = [
-        await startCaller(t, ordering('node-http.js'), node),
-        await startCaller(t, apps.axios, node),
-      ];
-      for (const call of calls) await assert.rejects(call(), /no instance of orders/);
-      const dead = await muster.services.register({
-        name: 'orders',
-        url: 'http://127.0.0.1:1',
-        shutdown: false,
-      });
-      t.after(() => dead.close());
-      await serve(t, 'orders', async (req, res) => res.end(`got ${await text(req)}`));
-      for (const call of calls) {
-        await until(call);
-        for (let i = 0; i < 20; i++) assert.equal(await call(), 'got {"item":"tea"}');
-      }
+  test('node:http and axios pass a dead instance, and report none', async (t) => {
+    const calls = [await startCaller(t, ordering('node-http.js')), await startCaller(t, apps.axios)];
+    for (const call of calls) await assert.rejects(call(), /no instance of orders/);
+    const dead = await muster.services.register({
+      name: 'orders',
+      url: 'http://127.0.0.1:1',
+      shutdown: false,
     });
-  }
+    t.after(() => dead.close());
+    await serve(t, 'orders', async (req, res) => res.end(`got ${await text(req)}`));
+    for (const call of calls) {
+      await until(call);
+      for (let i = 0; i < 20; i++) assert.equal(await call(), 'got {"item":"tea"}');
+    }
+  });
 
   test('got and axios survive a server that hangs up on connections that have been idle', async (t) => {
     const used = new WeakSet<object>();

@@ -1,7 +1,7 @@
 /** What the tests of the guide's stacks share: an example installed from the packed tarballs, and a rolling restart. */
 import assert from 'node:assert/strict';
 import { cpSync, existsSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Client } from '@muster/sdk';
 import { NAMES } from '../../../apps/dev/src/release/published.ts';
@@ -33,7 +33,7 @@ export async function installExample(
 
 /** The environment of a user's program that belongs to this registry. It has this Node first in its `PATH`. */
 export const envOf = (endpoints: readonly string[]): NodeJS.ProcessEnv => ({
-  ...plainEnv({ version: process.version, directory: dirname(process.execPath) }),
+  ...plainEnv(),
   MUSTER_ENDPOINTS: endpoints.join(),
 });
 

@@ -1,14 +1,13 @@
 /** The shop as the readers of its README have it: outside of the repository, installed by npm, and used from a browser. */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { debianProgram } from '../../support/debian.ts';
-import { nodeOf } from '../../support/npm.ts';
 import { plainEnv, runInClone } from '../../support/packed.ts';
 import { freePorts } from '../../support/ports.ts';
 import { until } from '../../support/until.ts';
@@ -17,8 +16,6 @@ const SHOP = fileURLToPath(new URL('../../../apps/examples/shop/', import.meta.u
 const README = readFileSync(join(SHOP, 'README.md'), 'utf8');
 const CHROMIUM = debianProgram('chromium-headless-shell');
 const FLAGS = ['--headless', '--no-sandbox', '--disable-gpu', '--disable-background-networking'];
-/** The oldest that the README lets in, for the frameworks of the shop. */
-const OLDEST = '22.12.0';
 
 /** What the README shows of `/today`; the numbers of processes are others each time. */
 const [, SHOWN = ''] = /^\$ curl localhost:3000\/today\n([\s\S]*?)^```/m.exec(README) ?? [];
@@ -72,7 +69,7 @@ describe('the shop', { skip: CHROMIUM === undefined }, () => {
     const registry = `http://127.0.0.1:${registryPort}`;
     api = `http://localhost:${apiPort}`;
     env = {
-      ...plainEnv({ version: OLDEST, directory: dirname(await nodeOf(OLDEST)) }),
+      ...plainEnv(),
       ETCD_LISTEN_CLIENT_URLS: registry,
       ETCD_ADVERTISE_CLIENT_URLS: registry,
       PORT: String(apiPort),

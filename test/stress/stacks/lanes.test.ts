@@ -14,7 +14,7 @@ import { envOf, installExample } from '../../interop/stacks/stack.ts';
 import { Child } from '../../support/child.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { awaitOutput, listen } from '../../support/musterd-proxy.ts';
-import { install, nodeOf } from '../../support/npm.ts';
+import { install } from '../../support/npm.ts';
 import { countAnswers } from '../../support/routing.ts';
 
 /** Each server reads a body, and then calls `stock` in all ways, one from the callback of another. */
@@ -125,25 +125,18 @@ async function askOverWebSocket(port: number, headers: Record<string, string>): 
 
 describe('a lane reaches the next service, and no other request', () => {
   const runs = {
-    'on this Node': async () => [process.execPath],
-    // Its `AsyncLocalStorage` works in another way.
-    'on Node 20': async () => [await nodeOf('20.19.0')],
-    'with OpenTelemetry, which keeps the other baggage': async () => [
-      process.execPath,
-      '--import',
-      './instrumentation.js',
-    ],
+    'by itself': [],
+    'with OpenTelemetry, which keeps the other baggage': ['--import', './instrumentation.js'],
   };
-  for (const [how, getCommand] of Object.entries(runs))
+  for (const [how, flags] of Object.entries(runs))
     test(how, async (t) => {
-      const [node = '', ...flags] = await getCommand();
       const silent = {
         OTEL_TRACES_EXPORTER: 'console',
         OTEL_TRACES_SAMPLER: 'always_off',
         OTEL_METRICS_EXPORTER: 'none',
         OTEL_LOGS_EXPORTER: 'none',
       };
-      const child = new Child(node, [...flags, 'servers.js'], {
+      const child = new Child(process.execPath, [...flags, 'servers.js'], {
         cwd,
         env: { ...envOf(cluster.endpoints), ...silent },
       });

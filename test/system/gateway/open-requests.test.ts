@@ -1,13 +1,9 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { afterEach, test } from 'node:test';
 import { MemoryBudget, Refusals } from '@muster/admission';
 import { ask, startServer, type TestServer } from '../../../packages/gateway/test/gateway-harness.ts';
-import { Child } from '../../support/child.ts';
-import { nodeOf } from '../../support/npm.ts';
 import { RealClock } from '../../support/real-clock.ts';
-import { stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 
 let server: TestServer;
@@ -69,43 +65,6 @@ test('who reads nothing is cut when there is no room, and who reads is answered'
   await closed;
   assert.ok(greedy.bytesRead < KEYS * 1_000_000);
 });
-
-/** Node 26 joins tiny chunks itself and reads them quickly, so the server probes a client only on earlier versions. */
-const GONE = 'a client that has gone is not read to its end, whatever it sent before in chunks of a byte';
-
-if (process.versions.node.startsWith('24.')) test(GONE, leaveAfterTinyChunks);
-else
-  stressTest(`${GONE}, on Node 24`, async () => {
-    const args = ['--test-reporter=spec', `--test-name-pattern=${GONE}`, import.meta.filename];
-    const child = new Child(await nodeOf('24.21.0'), args, { env: { NODE_TEST_CONTEXT: undefined } });
-    assert.equal(await child.exited, 'exit code 0', child.output);
-    assert.match(child.output, /pass 1$/m);
-  });
-
-async function leaveAfterTinyChunks(): Promise<void> {
-  await startWith(new MemoryBudget());
-  const connected = once(server.server, 'connection') as Promise<[Socket]>;
-  const socket = send('POST /v3/kv/put HTTP/1.1\r\nHost: test\r\nTransfer-Encoding: chunked\r\n\r\n');
-  const [connection] = await connected;
-  let ended = false;
-  connection.on('end', () => {
-    ended = true;
-  });
-  // A server that has much to do.
-  connection.on('data', () => {
-    const endMs = performance.now() + 200;
-    while (performance.now() < endMs);
-  });
-  const closed = new Promise((resolve) => connection.once('close', resolve));
-  const chunks = Buffer.from('1\r\n \r\n'.repeat(10_000));
-  // As much as the kernel takes.
-  while (socket.write(chunks) || socket.writableLength < 8_000_000);
-  // While the server reads, the kernel takes more.
-  for (let i = 0; i < 10; i++) await once(connection, 'data');
-  socket.destroy();
-  await closed;
-  assert.equal(ended, false, 'all was read');
-}
 
 test("a body that comes in crumbs for seconds is taken from Node's own fetch", async () => {
   await startWith(new MemoryBudget());

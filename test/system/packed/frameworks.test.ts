@@ -12,13 +12,11 @@ import { NAMES } from '../../../apps/dev/src/release/published.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
-import { install, nodeOf } from '../../support/npm.ts';
+import { install } from '../../support/npm.ts';
 import { packed, plainEnv } from '../../support/packed.ts';
 
 const EXAMPLES = fileURLToPath(new URL('../../../apps/examples/frameworks/', import.meta.url));
 const FRAMEWORKS = ['express', 'fastify', 'hono', 'nest'];
-/** Each service starts on the first of these and is upgraded, one at a time, to the Node that runs this test. */
-const OLDER_NODES = ['20.19.0', '22.19.0'];
 /** These are orders: a call that fails is not repeated. */
 const CALL_EVERY_MS = 5;
 
@@ -26,14 +24,12 @@ describe('a service is replaced without a lost call, made with', () => {
   const cwd = join(temporaryDirectory('frameworks'), 'examples');
   let cluster: MusterCluster;
   let muster: Client;
-  let nodes: readonly string[];
 
   before(async () => {
     cpSync(EXAMPLES, cwd, { recursive: true });
-    await install(cwd, [await packed(NAMES.sdk), 'typescript@5', '@types/node@20']);
+    await install(cwd, [await packed(NAMES.sdk), 'typescript@5', '@types/node@26']);
     // Nest is written with decorators, which its users compile.
     await promisify(execFile)('node_modules/.bin/tsc', { cwd }).catch((error) => assert.fail(error.stdout));
-    nodes = [...(await Promise.all(OLDER_NODES.map(nodeOf))), process.execPath];
     cluster = await startMuster(1);
     muster = connect({ endpoints: cluster.endpoints });
   });
@@ -43,12 +39,12 @@ describe('a service is replaced without a lost call, made with', () => {
   });
 
   for (const name of FRAMEWORKS) {
-    test(`${name}, on Node 20, 22 and 26`, async (t) => {
+    test(name, async (t) => {
       const view = await muster.services.discover(name);
-      const start = async (node: string) => {
+      const start = async () => {
         const env = { ...plainEnv(), MUSTER_ENDPOINTS: cluster.endpoints.join() };
         const before = view.instances.length;
-        const child = new Child(node, [`${name}.js`], { cwd, env });
+        const child = new Child(process.execPath, [`${name}.js`], { cwd, env });
         await child.ready(async () => assert.equal(view.instances.length, before + 1), 30_000);
         return child;
       };
@@ -64,7 +60,7 @@ describe('a service is replaced without a lost call, made with', () => {
           failures.push(`${error}: ${(error as Error).cause}`);
         }
       };
-      let running = await start(nodes[0] as string);
+      const first = await start();
       const timer = setInterval(() => {
         calls++;
         const one = call().finally(() => pending.delete(one));
@@ -76,14 +72,11 @@ describe('a service is replaced without a lost call, made with', () => {
         await delay(100);
         assert.equal(view.all.length, remaining);
       };
-      for (const node of nodes.slice(1)) {
-        const next = await start(node);
-        await stop(running, 1);
-        running = next;
-      }
+      const second = await start();
+      await stop(first, 1);
       clearInterval(timer);
       // The last instance has no successor, but it must still finish the requests in flight.
-      await stop(running, 0);
+      await stop(second, 0);
       await Promise.all(pending);
       t.diagnostic(`${calls} calls`);
       assert.deepEqual(failures, []);

@@ -10,7 +10,7 @@ import { checkPackage } from '../../../apps/dev/src/release/pack.ts';
 import { NAMES } from '../../../apps/dev/src/release/published.ts';
 import { assertPrints, examplesOf } from '../../support/examples.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
-import { nodeOf, projectWith } from '../../support/npm.ts';
+import { projectWith } from '../../support/npm.ts';
 import { packed } from '../../support/packed.ts';
 import { sampleCases } from '../../support/stress.ts';
 
@@ -39,7 +39,7 @@ describe('the resolver for grpc-js as a package', () => {
         tarball,
         await packed(NAMES.sdk),
         grpc,
-        '@types/node@20',
+        '@types/node@26',
         'typescript@5',
       );
       const program = join(project, 'example.ts');
@@ -53,8 +53,7 @@ describe('the resolver for grpc-js as a package', () => {
       // Nothing listens at this proxy, so the call succeeds only if it goes straight to the instance.
       const grpc_proxy = 'http://127.0.0.1:1';
       const env = { ...process.env, MUSTER_ENDPOINTS: cluster.endpoints.join(), grpc_proxy };
-      const node = await nodeOf('20.19.0');
-      const { stdout } = await run(node, [join(project, 'example.js')], { env, timeout: 30_000 });
+      const { stdout } = await run(process.execPath, [join(project, 'example.js')], { env, timeout: 30_000 });
       assertPrints(EXAMPLE, stdout);
     });
   }

@@ -10,9 +10,9 @@ import { promisify } from 'node:util';
 import { NAMES } from '../../../apps/dev/src/release/published.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
-import { installed, type NodeVersion, nodes, packed, plainEnv, sizesOf } from '../../support/packed.ts';
+import { installed, packed, plainEnv, sizesOf } from '../../support/packed.ts';
 import { freePorts } from '../../support/ports.ts';
-import { IS_STRESS, stressTest, stressTimeLimit } from '../../support/stress.ts';
+import { stressTest, stressTimeLimit } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { publishHere } from './registry.ts';
 
@@ -35,18 +35,16 @@ before(async () => {
 });
 after(() => Promise.all(children.map((child) => child.stop('SIGKILL'))));
 
-const [machine] = nodes();
-
 /** A command line in a terminal of its own. */
-function terminal(line: string, cwd: string, node = machine): Child {
-  const child = new Child('sh', ['-c', `exec ${line}`], { cwd, env: plainEnv(node) });
+function terminal(line: string, cwd: string): Child {
+  const child = new Child('sh', ['-c', `exec ${line}`], { cwd, env: plainEnv() });
   children.push(child);
   return child;
 }
 
 /** In the project, without npx: that takes longer than the command. */
-const musterd = (args: string, cwd = project, node?: NodeVersion) =>
-  terminal(`${join(project, 'node_modules/.bin/musterd')} ${args}`, cwd, node);
+const musterd = (args: string, cwd = project) =>
+  terminal(`${join(project, 'node_modules/.bin/musterd')} ${args}`, cwd);
 
 /** What the lines of the banner say. */
 async function banner(child: Child) {
@@ -85,66 +83,52 @@ describe('musterd from npm', () => {
     assert.deepEqual(withScript, []);
   });
 
-  it('asks for nothing that Node 20 lacks', async () => {
-    const tsc = join(ROOT, 'node_modules/typescript/bin/tsc');
-    const config = join(ROOT, 'apps/musterd/node-20.tsconfig.json');
-    const { stdout } = await execute(process.execPath, [tsc, '-p', config]).catch(
-      (e) => e as { stdout: string },
-    );
-    const lacking = stdout
-      .split('\n')
-      .filter((line) => /error TS(2305|2339|2353|2550|2551|2614|2724)/.test(line));
-    assert.deepEqual(lacking, []);
+  it('serves its first answer within 5 s of npx in an empty folder', async () => {
+    const registry = await publishHere(tarball);
+    const variables = Object.entries(registry.env).map(([name, value]) => `${name}='${value}'`);
+    const npx = `env ${variables.join(' ')} npx -y ${NAMES.musterd}`;
+    try {
+      // From now on it is in npm's cache.
+      const { output } = await outputOf(terminal(`${npx} --version`, temporaryDirectory('empty')));
+      assert.match(output, /^Node Version: v\d+\.\d+\.\d+$/m);
+      const unit = await outputOf(terminal(`${npx} init systemd`, temporaryDirectory('empty')));
+      assert.match(unit.output, /^ {2}sudo npm install --prefix \/opt\/muster musterd@\d\S+$/m);
+      assert.doesNotMatch(unit.output, /not from npm/);
+      const from = performance.now();
+      const child = terminal(`${npx} --ephemeral`, temporaryDirectory('empty'));
+      const { curl } = await banner(child);
+      await execute('sh', ['-c', curl]);
+      const ms = performance.now() - from;
+      await child.stop();
+      stressTimeLimit(ms, FIRST_ANSWER_MAX_MS);
+      console.log(`The first curl was answered after ${ms.toFixed(0)} ms`);
+    } finally {
+      registry.close();
+    }
   });
 
-  for (const node of IS_STRESS ? nodes() : nodes().slice(0, 1)) {
-    it(`serves its first answer within 5 s of npx in an empty folder, with Node ${node.version}`, async () => {
-      const registry = await publishHere(tarball);
-      const variables = Object.entries(registry.env).map(([name, value]) => `${name}='${value}'`);
-      const npx = `env ${variables.join(' ')} npx -y ${NAMES.musterd}`;
-      try {
-        // From now on it is in npm's cache.
-        const { output } = await outputOf(terminal(`${npx} --version`, temporaryDirectory('empty'), node));
-        assert.match(output, new RegExp(`^Node Version: ${node.version}$`, 'm'));
-        const unit = await outputOf(terminal(`${npx} init systemd`, temporaryDirectory('empty'), node));
-        assert.match(unit.output, /^ {2}sudo npm install --prefix \/opt\/muster musterd@\d\S+$/m);
-        assert.doesNotMatch(unit.output, /not from npm/);
-        const from = performance.now();
-        const child = terminal(`${npx} --ephemeral`, temporaryDirectory('empty'), node);
-        const { curl } = await banner(child);
-        await execute('sh', ['-c', curl]);
-        const ms = performance.now() - from;
-        await child.stop();
-        stressTimeLimit(ms, FIRST_ANSWER_MAX_MS);
-        console.log(`Node ${node.version}: the first curl was answered after ${ms.toFixed(0)} ms`);
-      } finally {
-        registry.close();
-      }
+  it("has the registry's page, keys and passwords", async () => {
+    const child = musterd('--ephemeral');
+    const { url, curl, sdk } = await banner(child);
+    assert.ok(sdk.includes(`from '${NAMES.sdk}'`), sdk);
+    await execute('sh', ['-c', curl]);
+    assert.equal(await get(`${url}/v1/kv/hello`), 'world');
+    const page = await get(`${url}/ui/`);
+    const script = /src="\.\/(assets\/[^"]+)"/.exec(page)?.[1];
+    await get(`${url}/ui/${script}`);
+    await get(`${url}/openapi.json`);
+    assert.match(await get(`${url}/docs`), /swagger-ui-bundle\.js/);
+    await get(`${url}/docs/swagger-ui-bundle.js`);
+    assert.match(await get(`${url}/docs/licenses.txt`), /swagger-ui.*Apache License/s);
+    assert.match(await get(`${url}/ui/licenses.txt`), /preact.*MIT/s);
+    const ctl = (args: string) => outputOf(musterd(`ctl ${args}`));
+    assert.deepEqual(await ctl('get hello'), { how: 'exit code 0', output: 'hello\nworld\n' });
+    assert.deepEqual(await ctl('user add ann:secret'), {
+      how: 'exit code 0',
+      output: 'User ann created\n',
     });
-
-    it(`has the registry's page, keys and passwords, with Node ${node.version}`, async () => {
-      const child = musterd('--ephemeral', project, node);
-      const { url, curl, sdk } = await banner(child);
-      assert.ok(sdk.includes(`from '${NAMES.sdk}'`), sdk);
-      await execute('sh', ['-c', curl]);
-      assert.equal(await get(`${url}/v1/kv/hello`), 'world');
-      const page = await get(`${url}/ui/`);
-      const script = /src="\.\/(assets\/[^"]+)"/.exec(page)?.[1];
-      await get(`${url}/ui/${script}`);
-      await get(`${url}/openapi.json`);
-      assert.match(await get(`${url}/docs`), /swagger-ui-bundle\.js/);
-      await get(`${url}/docs/swagger-ui-bundle.js`);
-      assert.match(await get(`${url}/docs/licenses.txt`), /swagger-ui.*Apache License/s);
-      assert.match(await get(`${url}/ui/licenses.txt`), /preact.*MIT/s);
-      const ctl = (args: string) => outputOf(musterd(`ctl ${args}`, project, node));
-      assert.deepEqual(await ctl('get hello'), { how: 'exit code 0', output: 'hello\nworld\n' });
-      assert.deepEqual(await ctl('user add ann:secret'), {
-        how: 'exit code 0',
-        output: 'User ann created\n',
-      });
-      assert.equal(await child.stop('SIGINT'), 'exit code 0');
-    });
-  }
+    assert.equal(await child.stop('SIGINT'), 'exit code 0');
+  });
 
   stressTest('keeps its data, and is found by whoever starts it twice', async () => {
     const cwd = temporaryDirectory('project');

@@ -23,7 +23,7 @@ let options: Member[];
 
 before(async () => {
   const undicis = UNDICIS.map((major) => `undici-${major}@npm:undici@${major}`);
-  project = await projectWith(await packed(NAMES.sdk), '@types/node@20', '@types/react@19', ...undicis);
+  project = await projectWith(await packed(NAMES.sdk), '@types/node@26', '@types/react@19', ...undicis);
 
   const sdk = realpathSync(join(project, 'node_modules', NAMES.sdk));
   const { exports } = JSON.parse(readFileSync(join(sdk, 'package.json'), 'utf8'));

@@ -12,15 +12,12 @@ import { checkPackage } from '../../../apps/dev/src/release/pack.ts';
 import { NAMES } from '../../../apps/dev/src/release/published.ts';
 import { assertPrints, exampleCertificates, examplesOf } from '../../support/examples.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
-import { nodeOf, projectWith } from '../../support/npm.ts';
+import { projectWith } from '../../support/npm.ts';
 import { packed } from '../../support/packed.ts';
-import { sampleCases, stressTest } from '../../support/stress.ts';
+import { stressTest } from '../../support/stress.ts';
 
 const run = promisify(execFile);
 const root = fileURLToPath(new URL('../../..', import.meta.url));
-
-/** The oldest that `engines` lets in, of each line, and the newest. */
-const NODES = ['20.19.0', '22.12.0'] as const;
 
 /** By names of their own, so that they are installed together. */
 const UNDICIS = ['undici-7@npm:undici@7', 'undici-8@npm:undici@8'] as const;
@@ -141,7 +138,7 @@ export async function follow(heard: (change: Change<number>) => void): Promise<M
 `;
 
 const GUIDES = readdirSync(join(root, 'docs/guide')).map((name) => `docs/guide/${name}`);
-/** What the documents show. The oldest Node has no SQLite, and the nightly job runs only once a day. */
+/** What the documents show. The nightly job runs only once a day, and the example with SQLite needs a database. */
 const EXAMPLES = ['packages/sdk/README.md', 'docs/reference/sdk.md', ...GUIDES]
   .flatMap((path) => examplesOf(readFileSync(join(root, path), 'utf8')))
   .filter((code) => !/node:sqlite|cleanUpOnce/.test(code));
@@ -164,55 +161,37 @@ describe('the SDK as a package', () => {
       cluster = running;
     });
     tarball = await packed(NAMES.sdk);
-    project = await projectWith(tarball, '@types/node@20', 'typescript@5', 'zod@4', ...UNDICIS, ...LIBRARIES);
+    project = await projectWith(tarball, '@types/node@26', 'typescript@5', 'zod@4', ...UNDICIS, ...LIBRARIES);
     await started;
   });
   after(() => cluster?.close());
 
   test('is well-formed for those who check packages', () => checkPackage(tarball));
 
-  for (const version of [...sampleCases(NODES), process.versions.node]) {
-    test(`registers, finds, watches and writes on Node ${version}`, async () => {
-      const node = version === process.versions.node ? process.execPath : await nodeOf(version);
-      const program = join(project, 'program.js');
-      writeFileSync(program, PROGRAM);
-      const env = { ...process.env, MUSTER_ENDPOINTS: cluster.endpoints.join() };
-      // 22.12 warns of every `require` of a module.
-      const flags = ['--disable-warning=ExperimentalWarning'];
-      const { stdout, stderr } = await run(node, [...flags, program], { env, timeout: 30_000 });
-      assert.equal(stdout, `on-${version}\n`);
-      assert.equal(stderr, '');
-    });
-  }
-
-  // undici 8 wants Node 22.19.
-  const beside = {
-    '20.19.0': ['undici-7'],
-    '22.12.0': ['undici-7'],
-    '22.19.0': ['undici-7', 'undici-8'],
-    '24.21.0': ['undici-7', 'undici-8'],
+  const runProgram = (name: string, code: string, ...args: readonly string[]) => {
+    const program = join(project, name);
+    writeFileSync(program, code);
+    const env = { ...process.env, MUSTER_ENDPOINTS: cluster.endpoints.join() };
+    return run(process.execPath, [program, ...args], { env, timeout: 30_000 });
   };
-  for (const [version, undicis] of Object.entries({
-    ...beside,
-    [process.versions.node]: ['undici-8', 'undici-7'],
-  })) {
-    test(`calls by name on Node ${version}, with ${undicis.join(' and ')} installed beside it`, async () => {
-      const node = version === process.versions.node ? process.execPath : await nodeOf(version);
-      const program = join(project, 'calling.js');
-      writeFileSync(program, CALLING);
-      const env = { ...process.env, MUSTER_ENDPOINTS: cluster.endpoints.join() };
-      const { stdout } = await run(node, [program, ...undicis], { env, timeout: 30_000 });
-      assert.equal(stdout, 'done\n');
-    });
-  }
+
+  test('registers, finds, watches and writes', async () => {
+    const { stdout, stderr } = await runProgram('program.js', PROGRAM);
+    assert.equal(stdout, `on-${process.versions.node}\n`);
+    assert.equal(stderr, '');
+  });
+
+  test('calls by name, with undici 7 and 8 installed beside it', async () => {
+    const { stdout } = await runProgram('calling.js', CALLING, 'undici-8', 'undici-7');
+    assert.equal(stdout, 'done\n');
+  });
 
   test('says on an older Node which one it needs', async () => {
-    const program = join(project, 'old.js');
-    writeFileSync(program, `import '${NAMES.sdk}';`);
-    const refused = run(await nodeOf('18.20.8'), [program]);
+    const pretend = "Object.defineProperty(process.versions, 'node', { value: '1.2.3' });";
+    const refused = runProgram('old.js', `${pretend} await import('${NAMES.sdk}');`);
     await assert.rejects(
       refused,
-      /Error: Muster's SDK needs Node 20\.19 or newer, and this is Node 18\.20\.8\. Install/,
+      /Error: Muster's SDK needs Node 26 or newer, and this is Node 1\.2\.3\. Install/,
     );
   });
 
@@ -221,11 +200,10 @@ describe('the SDK as a package', () => {
     async () => {
       const registry = cluster.endpoints.join();
       const env = { ...process.env, MUSTER_ENDPOINTS: registry, TLS_DIR: exampleCertificates() };
-      const node = await nodeOf('22.12.0');
       for (const [i, code] of [...EXAMPLES, ...EXAMPLES].entries()) {
         const program = join(project, `example-${i}.js`);
         writeFileSync(program, code.replaceAll('http://127.0.0.1:2379', registry));
-        const { stdout } = await run(node, [program], { env, timeout: 30_000 });
+        const { stdout } = await run(process.execPath, [program], { env, timeout: 30_000 });
         assertPrints(code, stdout);
       }
       assert.ok(EXAMPLES.length >= 4, `found ${EXAMPLES.length}`);

@@ -10,9 +10,9 @@ import { checkPackage } from '../../../apps/dev/src/release/pack.ts';
 import { NAMES } from '../../../apps/dev/src/release/published.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
-import { nodeOf, projectWith } from '../../support/npm.ts';
+import { projectWith } from '../../support/npm.ts';
 import { packed, plainEnv } from '../../support/packed.ts';
-import { sampleCases, stressTest, stressTimeLimit } from '../../support/stress.ts';
+import { stressTest, stressTimeLimit } from '../../support/stress.ts';
 
 const run = promisify(execFile);
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
@@ -86,30 +86,24 @@ describe('the kit for tests as a package', () => {
 
   before(async () => {
     tarball = await packed(NAMES.test);
-    project = await projectWith(tarball, await packed(NAMES.sdk), '@types/node@20');
+    project = await projectWith(tarball, await packed(NAMES.sdk), '@types/node@26');
   });
 
   test('is well-formed for those who check packages', () => checkPackage(tarball));
 
   /** Shows what the program said when it fails. */
-  const runs = async (node: string, ...args: readonly string[]) => {
+  const runs = async (...args: readonly string[]) => {
     const options = { cwd: project, env: plainEnv(), timeout: 60_000 };
-    const { stdout } = await run(node, args, options).catch((error) =>
+    const { stdout } = await run(process.execPath, args, options).catch((error) =>
       assert.fail(`${error.message}\n${error.stdout}`),
     );
     return stdout;
   };
 
-  for (const version of sampleCases(['20.19.0', '22.12.0'])) {
-    test(`serves a suite of node:test on Node ${version}`, async () => {
-      await runs(await nodeOf(version), '--test', file('suite.test.js', NODE_SUITE));
-    });
-  }
-
-  test(`serves it on Node ${process.versions.node}, as well as the suites of its README`, async () => {
+  test('serves a suite of node:test, as well as the suites of its README', async () => {
     const files = EXAMPLES.map((code, i) => file(`example-${i}.test.js`, code));
     assert.equal(files.length, 3);
-    await runs(process.execPath, '--test', file('suite.test.js', NODE_SUITE), ...files);
+    await runs('--test', file('suite.test.js', NODE_SUITE), ...files);
   });
 
   test('has types for ES modules and CommonJS, checked to the last line', async () => {
@@ -118,7 +112,7 @@ describe('the kit for tests as a package', () => {
       '--strict --noEmit --target es2022 --module node16 --lib es2022,esnext.disposable --types node';
     // TypeScript's own libraries are not ours to check.
     const args = ['--skipDefaultLibCheck', ...options.split(' '), program, file('typed.cts', TYPED)];
-    await runs(process.execPath, join(ROOT, 'node_modules/typescript/bin/tsc'), ...args);
+    await runs(join(ROOT, 'node_modules/typescript/bin/tsc'), ...args);
   });
 
   stressTest(

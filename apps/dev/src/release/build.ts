@@ -101,7 +101,7 @@ function publishedManifest(what: Published, compiled: Readonly<Record<string, st
     keywords: what.keywords,
     license: readManifest('.').license,
     type: 'module',
-    engines: { node: what.node },
+    engines: { node: '>=26' },
     sideEffects: what.sideEffects ?? false,
     exports: what.exports,
     ...(isLibrary(what) && fieldsWithoutExports(what)),

@@ -14,8 +14,6 @@ export type Published = {
   readonly from: string;
   /** A path relative to `from`. The default is `README.md`. */
   readonly readme?: string;
-  /** The `engines` range. It starts at the oldest tested versions, which can `require` ES modules. */
-  readonly node: string;
   /** Maps output names to source files relative to `from`. */
   readonly entries: Readonly<Record<string, string>>;
   /** As in `package.json`. Each entry is built as `./dist/<entry>.js`, and that of a library also as `.cjs`. */
@@ -61,7 +59,6 @@ export const PUBLISHED: readonly Published[] = [
       'Register services, find them, and watch them live: the client of the Muster service registry',
     keywords: ['service-discovery', 'service-registry', 'registry', 'etcd', 'watch', 'websocket'],
     from: 'packages/sdk',
-    node: '^20.19.0 || >=22.12.0',
     entries: {
       node: 'src/node/index.ts',
       'old-node': 'src/node/check-node-version.ts',
@@ -90,7 +87,6 @@ export const PUBLISHED: readonly Published[] = [
       'gRPC clients of Node call services by the names that they have in the Muster service registry',
     keywords: ['grpc', 'service-discovery', 'service-registry', 'load-balancing', 'resolver', 'etcd'],
     from: 'packages/grpc-resolver',
-    node: '^20.19.0 || >=22.12.0',
     entries: { index: 'src/index.ts' },
     exports: { '.': built('index'), './package.json': './package.json' },
     dependencies: [NAMES.sdk],
@@ -102,7 +98,6 @@ export const PUBLISHED: readonly Published[] = [
     description: 'A service registry in one command, with a console; it speaks HTTP and etcd v3',
     keywords: ['service-discovery', 'service-registry', 'registry', 'etcd', 'cli', 'server'],
     from: 'apps/musterd',
-    node: '>=20.19',
     entries: { musterd: 'src/main.ts' },
     exports: { './muster.schema.json': './muster.schema.json', './package.json': './package.json' },
     files: ['src/gen/muster.schema.json'],
@@ -118,7 +113,6 @@ export const PUBLISHED: readonly Published[] = [
     keywords: ['testing', 'service-discovery', 'service-registry', 'etcd', 'vitest', 'jest', 'in-memory'],
     from: 'apps/musterd',
     readme: 'src/test-kit/README.md',
-    node: '^20.19.0 || >=22.12.0',
     entries: { index: 'src/test-kit/index.ts' },
     exports: { '.': built('index'), './package.json': './package.json' },
     // Share the SDK with the program under test, so that `instanceof` works on its errors.

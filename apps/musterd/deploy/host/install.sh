@@ -13,7 +13,7 @@ fail() {
 
 [ "$(id -u)" = 0 ] || fail "This needs root: sudo $0"
 [ -d /run/systemd/system ] || fail 'This host does not run systemd.'
-[ -x /usr/bin/node ] || fail 'Install Node 20.19 or newer, with npm, as /usr/bin/node.'
+[ -x /usr/bin/node ] || fail 'Install Node 26 or newer, with npm, as /usr/bin/node.'
 
 if ! /usr/bin/node "$program" cluster --help >/dev/null 2>&1; then
   for tarball in "$folder"/musterd-*.tgz; do :; done

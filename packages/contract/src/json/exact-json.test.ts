@@ -10,11 +10,7 @@ test('an escaped member name is not taken for a name of an earlier text', () => 
   assert.equal(writeJson(parseExactJson(text)), '{"team/name":1e400}');
 });
 
-test('numbers keep their digits where the reviver gets no source text, as in Node 20', (t) => {
-  const { parse } = JSON;
-  const withoutSource: typeof parse = (text, revive) =>
-    parse(text, revive && ((name, value) => revive(name, value)));
-  t.mock.method(JSON, 'parse', withoutSource);
+test('numbers keep their digits', () => {
   const text = '{"id":12345678901234567890,"list":[1e400,-0,1.50,7,"1.50"]}';
   assert.equal(writeJson(parseExactJson(text)), text);
 });

@@ -11,26 +11,12 @@ const POLL_MS = 100;
 /** Buffers up to this size are not charged: any open request costs as much. */
 const SHORT_BYTES = 1024;
 
-/** The poll at which counting of a body's chunks starts. */
-const COUNTED_FROM = 10;
-/**
- * The polls at which a client is probed. They come in pairs, because only the second write to a closed connection
- * fails. Go's clients accept at most five interim responses.
- */
-const PROBED_AT: ReadonlySet<number> = new Set([20, 25, 100, 105]);
-/** Only clients that send this many tiny chunks are probed, because some clients reject interim responses. */
-const TINY_CHUNKS = 100;
-const TINY_CHUNK_BYTES = 16;
-
 type OpenRequest = {
   readonly id: number;
   readonly req: IncomingMessage;
   readonly res: ServerResponse;
   readonly kind: 'unary' | 'stream';
   share: BudgetShare | undefined;
-  polls: number;
-  pieces: number;
-  bytes: number;
 };
 
 /**
@@ -55,7 +41,7 @@ export class OpenRequests {
   add(req: IncomingMessage, res: ServerResponse, kind: OpenRequest['kind'] = 'unary'): void {
     if (kind === 'unary') this.bodyDeadline.add(req);
     const id = this.#added++;
-    this.#open.set(id, { id, req, res, kind, share: undefined, polls: 0, pieces: 0, bytes: 0 });
+    this.#open.set(id, { id, req, res, kind, share: undefined });
     res.once('close', () => this.#remove(id));
     if (!this.#isPolling) this.#schedule();
   }
@@ -73,8 +59,6 @@ export class OpenRequests {
     const { id, req, res } = open;
     // A pipelined request that is still queued gets no `close` event when its connection ends.
     if (req.socket.destroyed) return this.#remove(id);
-    if (++open.polls === COUNTED_FROM) countPieces(open);
-    if (PROBED_AT.has(open.polls)) probeClient(open);
     // `readBody` leaves the body of a request under /v1 here.
     const { rawBody } = req as { readonly rawBody?: Buffer };
     const bytes =
@@ -87,25 +71,6 @@ export class OpenRequests {
     this.#open.get(id)?.share?.hold(0);
     this.#open.delete(id);
   }
-}
-
-function countPieces(open: OpenRequest): void {
-  // A `data` listener would start consuming a body that no handler reads yet.
-  if (open.req.complete || open.req.readableFlowing !== true) return;
-  open.req.on('data', (piece: Buffer) => {
-    open.pieces++;
-    open.bytes += piece.length;
-  });
-}
-
-/**
- * Detects a disconnected client. Its EOF comes only after the buffered body, which takes minutes to read in one-byte
- * chunks before Node 26, but a write fails at once. Clients ignore 102 (Processing), whereas undici's `fetch` fails on an unexpected
- * 100 (Continue): see `findings/undici-unexpected-continue.sh`.
- */
-function probeClient({ req, res, pieces, bytes }: OpenRequest): void {
-  if (pieces < TINY_CHUNKS || bytes > pieces * TINY_CHUNK_BYTES) return;
-  if (!req.complete && !res.headersSent && req.httpVersion === '1.1') res.writeProcessing();
 }
 
 /** Aborts a response by destroying its HTTP/2 stream or its HTTP/1.1 connection. */

@@ -27,7 +27,6 @@ import { ViewManager, type ViewManagerOptions } from './discovery/view-manager.t
 import type { Dispatch, Integration, SendFetch } from './integrations/integration.ts';
 import { releaseOlderClients } from './process/hot-reload.ts';
 import { getCurrentLane, getIncomingTrace } from './process/lane-context.ts';
-import { keepNextTickFast } from './process/next-tick.ts';
 import { detached } from './process/trace-context.ts';
 
 /** Calls by name for one client: `fetch`, the dispatcher, and load balancing on views. */
@@ -69,7 +68,6 @@ export class CallsByName {
       isConnected: () => client.status().state !== 'idle',
     };
     this.#offs = [warnOfDnsLookups(logger), releaseOlderClients(reloadable, logger)];
-    detached(keepNextTickFast);
     for (const integration of integrations) integration.setUp?.();
   }
 

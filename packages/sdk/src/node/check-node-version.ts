@@ -1,7 +1,8 @@
-// undici needs the global `File` of Node 20 while it loads, and fails obscurely without it. This file is imported first to
-// give a clear error.
-if (globalThis.File === undefined) {
+// On an older Node, undici fails obscurely. This file is imported first to give a clear error. Bun and Deno name a
+// version of Node too, which says little about them.
+const { node, bun, deno } = process.versions;
+if (!bun && !deno && Number.parseInt(node, 10) < 26) {
   throw new Error(
-    `Muster's SDK needs Node 20.19 or newer, and this is Node ${process.versions.node}. Install a newer one from https://nodejs.org`,
+    `Muster's SDK needs Node 26 or newer, and this is Node ${node}. Install a newer one from https://nodejs.org`,
   );
 }
