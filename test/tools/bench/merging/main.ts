@@ -13,7 +13,7 @@ import { amount } from '../report.ts';
 
 const RATIO_MAX = 12;
 const { values: flags } = parseArgs({ options: { quick: { type: 'boolean' } } });
-const [groups, rounds] = flags.quick ? [10, 1] : [1000, 9];
+const [groups, rounds] = flags.quick ? [10, 1] : [1000, 41];
 
 /** Each writes the fields with these numbers in one group. */
 const WRITERS = {
@@ -38,9 +38,10 @@ const CASES: readonly (readonly [title: string, format: keyof typeof WRITERS, ta
   ['`.env`, as a file', 'env', 'env'],
 ];
 
-function createStack(format: keyof typeof WRITERS, count: number): Promise<Layer[]> {
+/** All groups have names of one length, so that ten times the fields are ten times the bytes. */
+function createStack(format: keyof typeof WRITERS, first: number, count: number): Promise<Layer[]> {
   const write = (fields: number[]) =>
-    Array.from({ length: count }, (_, at) => WRITERS[format](`group${at}`, fields))
+    Array.from({ length: count }, (_, at) => WRITERS[format](`group${groups + first + at}`, fields))
       .flat()
       .join('\n');
   return Promise.all(
@@ -51,23 +52,28 @@ function createStack(format: keyof typeof WRITERS, count: number): Promise<Layer
   );
 }
 
-/** Ten small merges are timed together, so that both sizes pay for as much garbage. */
-async function time(stack: readonly Layer[], target: Target | undefined, times: number): Promise<number> {
+/** Returns the mean time of a merge. */
+async function time(stacks: readonly Layer[][], target: Target | undefined): Promise<number> {
   globalThis.gc?.();
   const start = process.threadCpuUsage();
-  for (let run = 0; run < times; run++) await deliver(stack, target);
+  for (const stack of stacks) await deliver(stack, target);
   const { user, system } = process.threadCpuUsage(start);
-  return (user + system) / 1000 / times;
+  return (user + system) / 1000 / stacks.length;
 }
 
 const formatCount = (count: number) => `${count.toLocaleString('en')} fields`;
 const rows = [['a merge of', formatCount(groups), formatCount(10 * groups), 'ratio']];
 for (const [title, format, target] of CASES) {
-  const [small, large] = [await createStack(format, groups / 10), await createStack(format, groups)];
+  // The small stacks are the tenths of the large one, so that both sizes meet the same names and make as much garbage.
+  const tenth = groups / 10;
+  const small = await Promise.all(
+    Array.from({ length: 10 }, (_, at) => createStack(format, at * tenth, tenth)),
+  );
+  const large = [await createStack(format, 0, groups)];
   const [smallTimes, largeTimes]: [number[], number[]] = [[], []];
   for (let round = 0; round < rounds; round++) {
-    smallTimes.push(await time(small, target, 10));
-    largeTimes.push(await time(large, target, 1));
+    smallTimes.push(await time(small, target));
+    largeTimes.push(await time(large, target));
   }
 
   const [smallMs, largeMs] = [median(smallTimes), median(largeTimes)];
