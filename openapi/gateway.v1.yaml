@@ -771,9 +771,14 @@ paths:
     get:
       operationId: listServices
       tags: [services]
-      summary: List all services with their instance counts
+      summary: List the services with their instance counts
       description: Supports long polling like `GET /v1/kv`.
       parameters:
+        - name: prefix
+          in: query
+          description: Lists only the services whose names begin so, which needs the right to read only those.
+          schema: { type: string, pattern: "^([A-Za-z0-9][A-Za-z0-9._-]{0,127})?$" }
+          example: payments-
         - $ref: "#/components/parameters/ns"
         - $ref: "#/components/parameters/consistency"
         - $ref: "#/components/parameters/wait"
@@ -1117,10 +1122,18 @@ paths:
     get:
       operationId: findInstances
       tags: [services]
-      summary: Find the instances of any service, by their addresses or by words
-      description: Takes either `url` or `q`. It needs the permission to read all services of the namespace.
+      summary: Find the instances of several services, by a prefix of their names, by their addresses or by words
+      description: |
+        Takes either `service`, `url` or `q`. With `service` it answers as `GET /v1/services/{name}/instances` does, with its filters
+        and its long polling. `url` and `q` need the permission to read all services of the namespace.
+      x-shorthand-parameters:
+        - $ref: "#/components/parameters/filterMetaByName"
       parameters:
         - $ref: "#/components/parameters/ns"
+        - name: service
+          in: query
+          description: A service, or a prefix such as `payments-*`. It needs the right to read only those services.
+          schema: { $ref: "#/components/schemas/ServicePattern" }
         - name: url
           in: query
           description: |
@@ -1131,21 +1144,36 @@ paths:
           in: query
           description: |
             Words that must all occur, in any case, in an instance's service, id, address, version, zone, tags, metadata, status
-            or health. A word such as `zone=a` or `zone="eu west"` compares one field exactly, and `zone=` finds the instances without
-            it. The fields are `service`, `id`, `version`, `zone`, `origin`, `lane`, `host`, `tag`, `status` and `health`, and any
+            or health. A word such as `zone=a` or `zone="eu west"` compares one field exactly, `zone!=a` finds the others, and `zone=` finds
+            the instances without it. The fields are `service`, `id`, `version`, `zone`, `origin`, `lane`, `host`, `tag`, `status` and `health`, and any
             other name is one of the metadata. Instances in lanes are found too, and come last.
           schema: { type: string, minLength: 1, maxLength: 256 }
           example: zone=eu-a
+        - $ref: "#/components/parameters/filterStatus"
+        - $ref: "#/components/parameters/filterHealth"
+        - $ref: "#/components/parameters/filterZone"
+        - $ref: "#/components/parameters/filterCluster"
+        - $ref: "#/components/parameters/filterVersion"
+        - $ref: "#/components/parameters/filterTag"
+        - $ref: "#/components/parameters/filterMeta"
+        - $ref: "#/components/parameters/limit"
         - $ref: "#/components/parameters/consistency"
+        - $ref: "#/components/parameters/wait"
+        - $ref: "#/components/parameters/since"
+        - $ref: "#/components/parameters/ifNoneMatch"
+        - $ref: "#/components/parameters/prefer"
         - $ref: "#/components/parameters/namespace"
         - $ref: "#/components/parameters/timeout"
       responses:
         "200":
-          description: At most 16 instances for each address, or 1,000 for a search
+          description: The instances of `service`, sorted by service and id. Otherwise at most 16 for each address, or 1,000 for a search.
           headers:
+            ETag: { $ref: "#/components/headers/ETag" }
             X-Store-Revision: { $ref: "#/components/headers/X-Store-Revision" }
+            X-Store-Cursor: { $ref: "#/components/headers/X-Store-Cursor" }
           content:
             application/json: { schema: { $ref: "#/components/schemas/InstancesAtUrls" } }
+        "304": { $ref: "#/components/responses/NotModified" }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -2464,8 +2492,8 @@ paths:
         - $ref: "#/components/parameters/endB64"
         - name: service
           in: query
-          description: Instances of this service, or of all with `*`.
-          schema: { type: string, pattern: '^(\*|[A-Za-z0-9][A-Za-z0-9._-]{0,127})$' }
+          description: Instances of this service, or of those that a prefix such as `payments-*` selects.
+          schema: { $ref: "#/components/schemas/ServicePattern" }
         - name: config
           in: query
           description: The merged value of these configurations, of which the later one wins. A comma separates names, and `%2C` is a comma within one.
@@ -3154,6 +3182,10 @@ components:
     Namespace: { type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$" }
     LaneName: { type: string, pattern: "^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$" }
     ServiceName: { type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$" }
+    ServicePattern:
+      type: string
+      description: The name of a service. A name that ends in a star means all services whose names begin so, and `*` alone means all.
+      pattern: '^(\*|[A-Za-z0-9][A-Za-z0-9._-]{0,127}\*?)$'
     InstanceId: { type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9._:@-]{0,127}$" }
     Duration:
       {
@@ -3224,8 +3256,8 @@ components:
       properties:
         services:
           type: array
-          description: Services of the request's namespace. `*` stands for all of them, and allows listing them.
-          items: { type: string, pattern: '^(\*|[A-Za-z0-9][A-Za-z0-9._-]{0,127})$' }
+          description: Services of the request's namespace. A prefix such as `payments-*` also allows listing its services.
+          items: { $ref: "#/components/schemas/ServicePattern" }
         configs:
           type: array
           description: Configurations, of which the token reads only the current value in the request's namespace. A secret is never readable.
@@ -3805,9 +3837,11 @@ components:
       type: object
       required: [revision, instances]
       properties:
+        service: { type: string, description: "The parameter `service`, if it was given" }
         revision: { type: integer }
+        cursor: { $ref: "#/components/schemas/Cursor" }
         instances: { type: array, items: { $ref: "#/components/schemas/Instance" } }
-        more: { type: boolean, description: True if a search has left out instances }
+        more: { type: boolean, description: True if a search or `limit` has left out instances }
     OverrideList:
       type: object
       required: [revision, overrides]
@@ -3905,7 +3939,7 @@ components:
         program:
           type: string
           description: The name of callers that register nothing, without the host and process that the SDK adds
-        to: { type: string, description: "The called service, or `*` for clients that follow all services" }
+        to: { type: string, description: "The called service, or the prefix that the clients follow, such as `payments-*` or `*`" }
         clients: { type: integer, description: The number of callers }
     CallList:
       type: object

@@ -11,6 +11,7 @@ import {
 } from './access-names.ts';
 import { CONFIG_PREFIX } from './config-keys.ts';
 import { KvError } from './errors.ts';
+import { isPrefixPattern } from './patterns.ts';
 import { DEFAULT_NAMESPACE } from './resource-names.ts';
 
 /** Whether the error asks for a login or a permission, which shows that the cluster itself is serving. */
@@ -234,7 +235,10 @@ function suggestField(access: 'read' | 'write', key: string, user: string | unde
 
   const [, lane, ns, name] = SERVICE_KEY.exec(key) ?? [];
   if (lane !== undefined) return isOwn(ns, name) ? `lanes: [${lane}]` : undefined;
-  if (ns !== undefined) return access === 'read' ? suggestCallsField(ns, name, own.ns) : undefined;
+  if (ns !== undefined)
+    return access === 'read'
+      ? suggestCallsField(ns, key.endsWith(`/services/${name}`) ? `${name}*` : `${name}`, own.ns)
+      : undefined;
 
   const [, checkedNs, checked] = CHECK_KEY.exec(key) ?? [];
   if (checked !== undefined) return isOwn(checkedNs, checked) ? 'checks: true' : undefined;
@@ -242,10 +246,10 @@ function suggestField(access: 'read' | 'write', key: string, user: string | unde
   return suggestKeyField(key);
 }
 
-function suggestCallsField(ns: string, name: string | undefined, home: string): string {
-  const called = joinServiceName(ns, name || '*', home);
+function suggestCallsField(ns: string, pattern: string, home: string): string {
+  const called = joinServiceName(ns, pattern, home);
   // YAML reads a bare asterisk as an alias.
-  return name ? `calls: [${called}]` : `calls: ["${called}"]`;
+  return isPrefixPattern(pattern) ? `calls: ["${called}"]` : `calls: [${called}]`;
 }
 
 function suggestKeyField(key: string): string | undefined {

@@ -159,6 +159,7 @@ export {
 } from './lock-keys.ts';
 export { parseServerFrame } from './parse-server-frame.ts';
 export { parseUrl } from './parse-url.ts';
+export { isPrefixPattern, listPatterns, matchesPattern, parsePrefix } from './patterns.ts';
 export {
   DEFAULT_NAMESPACE,
   isInstanceId,
@@ -166,6 +167,7 @@ export {
   isNamespace,
   isOriginName,
   isServiceName,
+  isServicePattern,
   LOCAL_CLUSTER,
 } from './resource-names.ts';
 export type * from './resources.ts';

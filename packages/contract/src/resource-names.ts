@@ -5,6 +5,7 @@ import {
   NAMESPACE_PATTERN,
   SERVICE_NAME_PATTERN,
 } from './gen/names.ts';
+import { parsePrefix } from './patterns.ts';
 
 export const DEFAULT_NAMESPACE = 'default';
 
@@ -13,6 +14,10 @@ export const isNamespace = (name: string): boolean => NAMESPACE_PATTERN.test(nam
 
 /** Whether the REST API accepts this name for a service. */
 export const isServiceName = (name: string): boolean => SERVICE_NAME_PATTERN.test(name);
+
+/** Whether this is the name of a service, or the beginning of such names followed by a star. */
+export const isServicePattern = (text: string): boolean =>
+  text === '*' || isServiceName(parsePrefix(text) ?? text);
 
 /** Whether the REST API accepts this id for an instance. */
 export const isInstanceId = (id: string): boolean => INSTANCE_ID_PATTERN.test(id);

@@ -119,7 +119,7 @@ export type KvSelection = {
   readonly prevKv?: boolean;
   readonly only?: readonly ChangeKind[];
 };
-/** Instances of one service, or of all with `*`, that pass every filter. */
+/** Instances of one service, or of those that a prefix such as `payments-*` selects, that pass every filter. */
 export type ServiceSelection = InstanceFilter & {
   readonly name: string;
   readonly ns?: string;

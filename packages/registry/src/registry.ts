@@ -338,16 +338,16 @@ export class Registry {
   }
 
   /**
-   * Works like `EtcdApi.watch` on the keys of a service, with previous values. `startRevision` 0 means from now on. The
+   * Works like `EtcdApi.watch` on the keys of a service or a prefix, with previous values. `startRevision` 0 means from now on. The
    * subscribers of a service that are the same user share one watch of the store, and subscribers that are behind catch up from memory.
    */
   watch(query: CatalogQuery, startRevision: number, sink: WatchSink, call: CallOptions): WatchHandle {
     return this.#feeds.watch(query, startRevision, sink, call);
   }
 
-  /** Returns the key prefix that a role or a token must cover to read a service, or all services if that is `*`. */
-  getPrefix(ns: string, service: string): string {
-    return servicesPrefix(ns, service === '*' ? '' : service);
+  /** Returns the key prefix that a role or a token must cover to read the services of a pattern. */
+  getPrefix(ns: string, pattern: string): string {
+    return servicesPrefix(ns, pattern);
   }
 
   /** Returns an object that enters the subscriptions of one socket among the `observers`. `address` is the client's address. */
@@ -437,6 +437,7 @@ export class Registry {
       key: instanceKey(name),
       call,
       precondition,
+      beganAtMs: this.context.clock.nowMs(),
     };
   }
 }

@@ -11,7 +11,7 @@ import {
 } from './transport/rest-client.ts';
 
 export type TokenOptions = CallOptions & {
-  /** The services that the token may read and watch, in the client's namespace. `*` stands for all. Default: none. */
+  /** The services that the token may read and watch, in the client's namespace. `payments-*` stands for all that begin so. Default: none. */
   readonly services?: readonly string[];
   /** The prefixes of the keys that the token may read and watch. Default: none. */
   readonly prefixes?: readonly string[];

@@ -35,6 +35,7 @@ export {
   isMap,
   isWithin,
   NAME_FIELDS,
+  PATTERN_FIELDS,
   parseRegistration,
   REASON,
   type Registration,

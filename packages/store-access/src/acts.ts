@@ -1,7 +1,7 @@
 /** Performs an act on any store: in one log entry where that is possible, and otherwise with etcd's calls. */
-import { ifModRevision, unless } from '@muster/contract';
+import { ifModRevision, KvError, unless } from '@muster/contract';
 import type { ActRequest, ActResult, CallOptions, EtcdApi, RequestOp, WithHeader } from '@muster/kv';
-import { isImplicitLease, revokeUnused } from './implicit-leases.ts';
+import { isImplicitLease, revokeGranted, revokeUnused } from './implicit-leases.ts';
 import type { StoreContext } from './store-context.ts';
 
 /** The store, and the log for a cleanup that fails. */
@@ -11,7 +11,7 @@ type OnWritten = (revision: number) => void;
 
 /**
  * With etcd's calls the steps are not atomic, which a writer must allow for in two ways. A lease whose id the client chose stays,
- * although the compares fail. And the act fails after its writes if another client changes `thenDelete`, which must be one of their keys.
+ * although the compares fail, for the next attempt. And the act fails after its writes if another client changes `thenDelete`, which must be one of their keys.
  * So `onWritten` gets the revision of the writes as soon as they are stored, whatever becomes of the rest.
  */
 export async function performAct(
@@ -34,12 +34,13 @@ async function performInSteps(store: ActStore, act: ActRequest, call: CallOption
   const ttlSeconds = grant ? (await store.api.leaseGrant(grant, call)).ttlSeconds : 0;
 
   const { header, succeeded } = await write(store.api, act, call, onWritten).catch(async (error) => {
-    await takeBackGrant(store, act, call);
+    if (grant && KvError.from(error).row.http < 429) await revokeGranted(store, grant.id, call);
+    else if (grant && grantsImplicitLease(act)) await revokeUnused(store, grant.id, call);
     throw error;
   });
 
-  if (!succeeded) await takeBackGrant(store, act, call);
-  else if (release) await revokeUnused(store, release, call);
+  if (!succeeded && grant && grantsImplicitLease(act)) await revokeGranted(store, grant.id, call);
+  if (succeeded && release) await revokeUnused(store, release, call);
   return { header, revision: header.revision ?? 0, succeeded, ttlSeconds };
 }
 
@@ -57,8 +58,5 @@ async function write(
   return api.txn({ compare: [ifModRevision(key, written.header.revision)], success, failure: [] }, call);
 }
 
-/** Revokes a lease that was granted in vain, unless the client chose its id. */
-async function takeBackGrant(store: ActStore, { grant, writes }: ActRequest, call: CallOptions) {
-  const isImplicit = grant && writes.some((op) => op.type === 'put' && isImplicitLease(grant.id, op.put.key));
-  if (isImplicit) await revokeUnused(store, grant.id, call);
-}
+const grantsImplicitLease = ({ grant, writes }: ActRequest): boolean =>
+  writes.some((op) => grant && op.type === 'put' && isImplicitLease(grant.id, op.put.key));

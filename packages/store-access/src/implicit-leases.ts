@@ -116,6 +116,26 @@ export async function revokeUnused(
   }
 }
 
+/**
+ * Revokes a lease that the request itself has granted for a write that is known to have failed, unless keys are attached. Nobody else is
+ * about to use that lease, so at etcd the check may precede the revoke.
+ */
+export async function revokeGranted(
+  context: Pick<StoreContext, 'api' | 'log'>,
+  id: bigint,
+  call: CallOptions,
+): Promise<void> {
+  const { api, log } = context;
+  const own = { ...call, internal: true };
+  try {
+    if (await unless('UNIMPLEMENTED', api.leaseRevokeUnused({ id }, own))) return;
+    const { keys } = await api.leaseTimeToLive({ id, keys: true }, own);
+    if (keys.length === 0) await api.leaseRevoke({ id }, own);
+  } catch (error) {
+    log.debug({ err: error, lease: idToHex(id) }, 'could not revoke a lease that was granted in vain');
+  }
+}
+
 /** Revokes a key's previous lease if the gateway granted it. */
 export async function revokePrevious(
   context: StoreContext,

@@ -4,6 +4,7 @@ export {
   implicitLeaseId,
   isImplicitLease,
   readLeaseLocally,
+  revokeGranted,
   revokePrevious,
   revokeUnused,
   underImplicitLease,

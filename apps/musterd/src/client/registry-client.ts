@@ -184,7 +184,7 @@ function formatServiceKeys(service: string, permission: Permission = 'read', env
 
 /** Lists the services among the first 1000 keys. Returns none if that fails, such as for lack of permission. */
 export async function listFirstServices(muster: Client, timeout: number): Promise<readonly string[]> {
-  const prefix = formatServiceKeys('');
+  const prefix = formatServiceKeys('*');
   try {
     const { items } = await muster.kv.list({ prefix }, { keysOnly: true, pageSize: 1000, timeout });
     return [...new Set(items.map(({ key }) => String(key).slice(prefix.length).replace(/\/.*/s, '')))];

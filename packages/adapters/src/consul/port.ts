@@ -226,7 +226,7 @@ class Handler {
       return refuse(res, 503, `Muster cannot tell at the moment: ${reason}`, RETRY);
     }
     const { ns, service, credentials } = question;
-    const needed = `a user who may read the prefix ${servicesPrefix(ns, service === '*' ? '' : service)}`;
+    const needed = `a user who may read the prefix ${servicesPrefix(ns, service)}`;
     const others = credentials === user && this.#warnings.admit(clock.nowMs());
     if (others)
       log.warn(

@@ -286,7 +286,7 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * List all services with their instance counts
+         * List the services with their instance counts
          * @description Supports long polling like `GET /v1/kv`.
          */
         get: operations["listServices"];
@@ -404,8 +404,9 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Find the instances of any service, by their addresses or by words
-         * @description Takes either `url` or `q`. It needs the permission to read all services of the namespace.
+         * Find the instances of several services, by a prefix of their names, by their addresses or by words
+         * @description Takes either `service`, `url` or `q`. With `service` it answers as `GET /v1/services/{name}/instances` does, with its filters
+         *     and its long polling. `url` and `q` need the permission to read all services of the namespace.
          */
         get: operations["findInstances"];
         put?: never;
@@ -1170,6 +1171,8 @@ export interface components {
         Namespace: string;
         LaneName: string;
         ServiceName: string;
+        /** @description The name of a service. A name that ends in a star means all services whose names begin so, and `*` alone means all. */
+        ServicePattern: string;
         InstanceId: string;
         /** @description `500ms`, `30s`, `10m`, `1h`. */
         Duration: string;
@@ -1211,8 +1214,8 @@ export interface components {
         };
         /** @description At least one service, configuration or prefix, and at most 64 services and prefixes together. The token may have up to 4,096 characters. */
         TokenRequest: {
-            /** @description Services of the request's namespace. `*` stands for all of them, and allows listing them. */
-            services?: string[];
+            /** @description Services of the request's namespace. A prefix such as `payments-*` also allows listing its services. */
+            services?: components["schemas"]["ServicePattern"][];
             /** @description Configurations, of which the token reads only the current value in the request's namespace. A secret is never readable. */
             configs?: components["schemas"]["ConfigName"][];
             /** @description The token may read all keys that begin with one of these. The namespace does not apply to them. */
@@ -1629,9 +1632,12 @@ export interface components {
             more?: boolean;
         };
         InstancesAtUrls: {
+            /** @description The parameter `service`, if it was given */
+            service?: string;
             revision: number;
+            cursor?: components["schemas"]["Cursor"];
             instances: components["schemas"]["Instance"][];
-            /** @description True if a search has left out instances */
+            /** @description True if a search or `limit` has left out instances */
             more?: boolean;
         };
         OverrideList: {
@@ -1719,7 +1725,7 @@ export interface components {
             from?: string;
             /** @description The name of callers that register nothing, without the host and process that the SDK adds */
             program?: string;
-            /** @description The called service, or `*` for clients that follow all services */
+            /** @description The called service, or the prefix that the clients follow, such as `payments-*` or `*` */
             to: string;
             /** @description The number of callers */
             clients: number;
@@ -3991,6 +3997,11 @@ export interface operations {
     listServices: {
         parameters: {
             query?: {
+                /**
+                 * @description Lists only the services whose names begin so, which needs the right to read only those.
+                 * @example payments-
+                 */
+                prefix?: string;
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
                 /** @description `serializable` reads the member's local state, which may be stale. */
@@ -4488,6 +4499,8 @@ export interface operations {
             query?: {
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
+                /** @description A service, or a prefix such as `payments-*`. It needs the right to read only those services. */
+                service?: components["schemas"]["ServicePattern"];
                 /**
                  * @description A URL such as `http://10.0.0.7:8080`. The parameter may be repeated. Only hosts and ports are compared, and
                  *     `localhost`, 127.0.0.1 and ::1 are taken for one.
@@ -4495,16 +4508,41 @@ export interface operations {
                 url?: string[];
                 /**
                  * @description Words that must all occur, in any case, in an instance's service, id, address, version, zone, tags, metadata, status
-                 *     or health. A word such as `zone=a` or `zone="eu west"` compares one field exactly, and `zone=` finds the instances without
-                 *     it. The fields are `service`, `id`, `version`, `zone`, `origin`, `lane`, `host`, `tag`, `status` and `health`, and any
+                 *     or health. A word such as `zone=a` or `zone="eu west"` compares one field exactly, `zone!=a` finds the others, and `zone=` finds
+                 *     the instances without it. The fields are `service`, `id`, `version`, `zone`, `origin`, `lane`, `host`, `tag`, `status` and `health`, and any
                  *     other name is one of the metadata. Instances in lanes are found too, and come last.
                  * @example zone=eu-a
                  */
                 q?: string;
+                status?: components["parameters"]["filterStatus"];
+                health?: components["parameters"]["filterHealth"];
+                zone?: components["parameters"]["filterZone"];
+                /** @description Only the instances that were imported from this cluster. `local` selects the cluster's own. */
+                cluster?: components["parameters"]["filterCluster"];
+                /** @description An exact version, or a caret range as in npm: `^2.1` matches 2.1.0 and later below 3, and `^0.2` matches 0.2.0 and later below 0.3. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. Other ranges, such as `~2.1`, `>=2` or `2.x`, are refused. */
+                version?: components["parameters"]["filterVersion"];
+                /** @description The instance must have all of these tags. A comma separates tags, and `%2C` is a comma within one. */
+                tag?: components["parameters"]["filterTag"];
+                /**
+                 * @description The instance must have all of this metadata. Each item is a name, `=` and a value, such as `team=red`. A comma
+                 *     separates items, and `%2C` is a comma within one. The shorthand for `meta=team=red` is `meta.team=red`.
+                 */
+                meta?: components["parameters"]["filterMeta"];
+                limit?: components["parameters"]["limit"];
                 /** @description `serializable` reads the member's local state, which may be stale. */
                 consistency?: components["parameters"]["consistency"];
+                /** @description Wait up to this long (at most 10m) for the selection to change, starting now or after the cursor in `since`. */
+                wait?: components["parameters"]["wait"];
+                /** @description Report changes after this cursor. */
+                since?: components["parameters"]["since"];
+                /** @description `meta.team=red` requires the metadata `team` to be `red`. Several such filters can be combined. */
+                "meta.*"?: components["parameters"]["filterMetaByName"];
             };
             header?: {
+                /** @description ETags, or `*`. */
+                "If-None-Match"?: components["parameters"]["ifNoneMatch"];
+                /** @description `wait=30` (seconds), `return=minimal`. */
+                Prefer?: components["parameters"]["prefer"];
                 /** @description The same as `ns`, which takes precedence. */
                 "X-Namespace"?: components["parameters"]["namespace"];
                 /** @description How long the request may take (up to 60s). */
@@ -4515,16 +4553,19 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description At most 16 instances for each address, or 1,000 for a search */
+            /** @description The instances of `service`, sorted by service and id. Otherwise at most 16 for each address, or 1,000 for a search. */
             200: {
                 headers: {
+                    ETag: components["headers"]["ETag"];
                     "X-Store-Revision": components["headers"]["X-Store-Revision"];
+                    "X-Store-Cursor": components["headers"]["X-Store-Cursor"];
                     [name: string]: unknown;
                 };
                 content: {
                     "application/json": components["schemas"]["InstancesAtUrls"];
                 };
             };
+            304: components["responses"]["NotModified"];
             400: components["responses"]["Problem"];
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
@@ -6248,8 +6289,8 @@ export interface operations {
                 /** @description Keys before this one. As in etcd, a single zero byte means that there is no upper bound. */
                 end?: components["parameters"]["end"];
                 endB64?: components["parameters"]["endB64"];
-                /** @description Instances of this service, or of all with `*`. */
-                service?: string;
+                /** @description Instances of this service, or of those that a prefix such as `payments-*` selects. */
+                service?: components["schemas"]["ServicePattern"];
                 /** @description The merged value of these configurations, of which the later one wins. A comma separates names, and `%2C` is a comma within one. */
                 config?: string[];
                 /** @description With `config`, the lane of the reader. */

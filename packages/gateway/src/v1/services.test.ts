@@ -159,7 +159,7 @@ test('a lease id of the caller’s choice makes a resend harmless; another one t
   assert.equal((await api.leaseLeases()).leases.length, 1);
   const second = await json<RegistrationResult>(put('a', { leaseId: '88' }));
   assert.equal(second.leaseId, '0000000000000088');
-  await api.leaseRevoke({ id: 0x77n });
+  assert.deepEqual((await api.leaseLeases()).leases, [0x88n], 'the former lease has ended');
   assert.equal((await list())[0]?.leaseId, '0000000000000088');
   assert.equal((await put('a', { leaseId: '0' })).status, 400);
 });

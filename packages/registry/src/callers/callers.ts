@@ -1,7 +1,7 @@
 /** Tells which clients call a service and which revision each has seen, by adding up the observers of all servers. */
 import { type ClientId, LIMITS, Limiter } from '@muster/admission';
 import { deferred, onAbort, type Steps, waitAtMost } from '@muster/base';
-import { KvError } from '@muster/contract';
+import { KvError, listPatterns } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import type { StoreContext } from '@muster/store-access';
 import { checkAccess } from '../store/instances.ts';
@@ -99,13 +99,12 @@ export class Callers {
     const answers = await this.#callQuery.ask({ ns, services }, identify(call));
     const reports = [await context.inSlices(call, reportCalls(this.#table, { ns, services }))];
     for (const { report } of answers ?? []) if (report) reports.push(report);
-    const named = () =>
-      reports
-        .flatMap(({ calls }) => calls.flatMap(({ from, to }) => [from ?? to, to]))
-        .filter((name) => name !== '*');
+    const named = () => reports.flatMap(({ calls }) => calls.flatMap(({ from, to }) => [from ?? to, to]));
     const readable =
       services && (await new ReadAccess(context, ns, call, header).filter([...services, ...named()]));
-    const mayRead = (name: string) => name === '*' || readable?.has(name) !== false;
+    // A prefix of a name that the client has given tells it nothing new.
+    const given = new Set(services?.flatMap(listPatterns));
+    const mayRead = (name: string) => given.has(name) || readable?.has(name) !== false;
     const result = await context.inSlices(
       call,
       mergeCalls(reports, mayRead, describeUnknown(reports, answers)),

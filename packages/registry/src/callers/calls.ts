@@ -1,6 +1,6 @@
 /** Counts observers by caller and called service. */
 import type { Steps } from '@muster/base';
-import type { Call, CallList } from '@muster/contract';
+import { type Call, type CallList, listPatterns } from '@muster/contract';
 import { listServices, type ObserverClient, type Observers } from './observers.ts';
 
 /** With `services`, only the calls to and from these services are wanted. */
@@ -39,6 +39,7 @@ class CallCounter {
 /** Reports the calls of this server's clients. */
 export function* reportCalls(table: Observers, { ns, services }: CallsQuestion): Steps<CallList> {
   const wanted = services && new Set(services);
+  const wantedPatterns = services && new Set(services.flatMap(listPatterns));
   const counter = new CallCounter();
   /** Each client is counted once for a service, although it may subscribe to the service several times with different filters. */
   const clients = new Map<ObserverClient, { readonly callers: readonly Caller[]; countedFor?: string }>();
@@ -48,7 +49,7 @@ export function* reportCalls(table: Observers, { ns, services }: CallsQuestion):
     if (++looked % STEP_ENTRIES === 0) yield;
     if (calling === undefined) continue;
     const { service, client, login, isDeclared } = calling;
-    const isCalled = wanted === undefined || service === '*' || wanted.has(service);
+    const isCalled = wantedPatterns?.has(service) ?? true;
     if (!isDeclared) {
       if (isCalled) undeclared++;
       continue;
@@ -62,7 +63,7 @@ export function* reportCalls(table: Observers, { ns, services }: CallsQuestion):
     known.countedFor = service;
     const named = login.user ? undefined : client.listNamedCallers?.(ns, service);
     for (const caller of named?.map((from) => toCaller(client, from)) ?? known.callers)
-      if (isCalled || wanted.has(caller.from ?? '')) counter.add(caller, service, 1);
+      if (isCalled || wanted?.has(caller.from ?? '')) counter.add(caller, service, 1);
   }
   const overGrpc = `${undeclared} over gRPC, which do not say who calls`;
   return counter.list(undeclared > 0 ? [overGrpc] : []);

@@ -1,6 +1,6 @@
 /** Stand-alone gateways find each other, and are found by the members, through keys in the store. */
 import { deferred, onAbort, orElse, sleep, toSpan, utf8, utf8Text, waitAtMost } from '@muster/base';
-import { isRefusal } from '@muster/contract';
+import { isRefusal, listPatterns } from '@muster/contract';
 import type { CallOptions, EtcdApi, KeyValue, WatchHandle } from '@muster/kv';
 import { GATEWAYS_ELECTION, GATEWAYS_SPAN, REGISTRY_PREFIX, serviceOfPrefix } from '@muster/services';
 import { campaign } from '../election/election.ts';
@@ -34,7 +34,7 @@ export class Gateways {
   readonly #session: Session;
   readonly #options: GatewayOptions;
   readonly #closed = new AbortController();
-  /** The watches of services, by `<ns>/<service>`. */
+  /** The watches of services, by `<ns>/<pattern>`. */
   readonly #watches = new Map<string, Set<WatchHandle>>();
   #listed: { readonly publicKeys: readonly string[]; readonly atMs: number } | undefined;
   #memberKeys: readonly string[] = [];
@@ -124,7 +124,7 @@ export class Gateways {
     { ns, service, revision }: ObserverQuestion,
     also?: WatchHandle,
   ): Promise<void> | undefined => {
-    const watches = [service, '*'].flatMap((name) => [...(this.#watches.get(`${ns}/${name}`) ?? [])]);
+    const watches = listPatterns(service).flatMap((name) => [...(this.#watches.get(`${ns}/${name}`) ?? [])]);
     if (also && watches.length > 0) watches.push(also);
     const behind = watches.filter((watch) => watch.nextRevision <= revision);
     for (const watch of behind) watch.requestProgress();

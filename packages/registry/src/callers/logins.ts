@@ -6,6 +6,7 @@ import {
   isTokenRole,
   isUserRole,
   KvError,
+  matchesPattern,
   ROOT,
   toClientUser,
 } from '@muster/contract';
@@ -70,7 +71,7 @@ export class CallerLogin {
     return this.#loading;
   }
 
-  /** Whether this is a declared caller of a service, or of all services for `*`. The result is `undefined` if the user is unknown. */
+  /** Whether this is a declared caller of every service that the pattern `service` matches. The result is `undefined` if the user is unknown. */
   isCallerOf(ns: string, service: string): boolean | undefined {
     const { user } = this;
     const access = this.#users ? this.#users.accounts.access : 'off';
@@ -81,7 +82,7 @@ export class CallerLogin {
     if (!access.calls) return !isPerson(user, access);
 
     const called = Object.hasOwn(access.calls, user) ? (access.calls[user] ?? []) : [];
-    return called.includes(`${ns}/${service}`) || called.includes(`${ns}/*`);
+    return called.some((pattern) => matchesPattern(pattern, `${ns}/${service}`));
   }
 
   /** Reads the login's roles once. Trying a write instead would cost an entry in the log. It rejects if the store cannot be asked. */

@@ -6,6 +6,8 @@ import {
   CALLER_RETURN_MS,
   isScopedToken,
   isServiceName,
+  listPatterns,
+  matchesPattern,
   type Observer,
   type ObserverList,
   type StillCalled,
@@ -67,7 +69,7 @@ export type ObserverClient = Pick<Observer, 'client' | 'address'> & {
 /** A client that registers instances. `onTrial` holds the frame's instances. */
 export type Registrant = { tellOwnTrial(frame: TrialFrame, onTrial: ReadonlySet<string>): void };
 
-/** The service that a client follows, which may be `*`. The client has its `token`, or else `credentials`. */
+/** The pattern of the services that a client follows. The client has its `token`, or else `credentials`. */
 type Followed = {
   readonly ns: string;
   readonly name: string;
@@ -75,7 +77,7 @@ type Followed = {
   readonly credentials?: Credentials | undefined;
 };
 
-/** An open subscription with `calls`. `service` may be `*`. */
+/** An open subscription with `calls`. `service` is a pattern. */
 type Calling = Pick<TrackedObserver, 'service' | 'client' | 'login'> & {
   /** False for a gRPC watch, whose client may or may not call the instances. */
   readonly isDeclared: boolean;
@@ -207,7 +209,7 @@ export class Observers {
   }
 
   /**
-   * Makes the drains of a service wait for a client until `seen` has reached the drain's revision. `name` may be `*`. Returns a
+   * Makes the drains of a service wait for a client until `seen` has reached the drain's revision. `name` is a pattern. Returns a
    * function that removes the entry; pass `true` to it if the client may go on calling.
    */
   add(
@@ -287,7 +289,7 @@ export class Observers {
     const onTrial = new Set(frame.instances);
     for (const client of registrants) client.tellOwnTrial(frame, onTrial);
 
-    for (const name of [frame.service, '*'])
+    for (const name of listPatterns(frame.service))
       for (const { client, lostAtMs } of this.#byService.get(toKey(frame.ns, name)) ?? [])
         if (lostAtMs === undefined) client.tellTrial?.(frame);
   }
@@ -314,7 +316,9 @@ export class Observers {
     { ns, service, isLocal }: ObserverQuestion,
     verdicts: Promise<unknown>[],
   ): Steps<TrackedObserver[]> {
-    const entries = [service, '*'].flatMap((name) => [...(this.#byService.get(toKey(ns, name)) ?? [])]);
+    const entries = listPatterns(service).flatMap((name) => [
+      ...(this.#byService.get(toKey(ns, name)) ?? []),
+    ]);
     for (const [at, entry] of entries.entries()) {
       const { permission } = entry;
       const loading = entry.login.load();
@@ -331,7 +335,7 @@ export class Observers {
     entries: readonly TrackedObserver[],
   ): Steps<CallerCounts> {
     const now = this.clock.nowMs();
-    const keys = [toKey(ns, service), toKey(ns, '*')];
+    const keys = listPatterns(service).map((pattern) => toKey(ns, pattern));
     const callers: CallerCounts = {
       importers: new Map(),
       clients: new Map(),
@@ -480,7 +484,7 @@ function countImporter(
   sync: SyncFrame,
   service: string,
 ): number {
-  const exceptions = sync.services.filter(({ name }) => name === service || name === '*');
+  const exceptions = sync.services.filter(({ name }) => matchesPattern(name, service));
   if (entry.lostAtMs === undefined) importers.set(sync.cluster, !exceptions.some(({ unknown }) => unknown));
   return Math.min(entry.seen?.() ?? 0, ...exceptions.flatMap(({ seen }) => seen ?? []));
 }

@@ -1,5 +1,7 @@
 import {
   DEFAULT_NAMESPACE,
+  isPrefixPattern,
+  matchesPattern,
   type ReportRow,
   type StillCalled,
   type SyncFrame,
@@ -88,7 +90,7 @@ export class SocketClient implements ObserverClient, Reporter {
   #createInstances(): OwnInstances {
     return new OwnInstances(this.#observers, this.#traffic, {
       calls: (ns, service) =>
-        [...this.#calling.values()].some((own) => own.ns === ns && [service, '*'].includes(own.name)),
+        [...this.#calling.values()].some((own) => own.ns === ns && matchesPattern(own.name, service)),
       send: (frame) => this.#isClosed || this.onTrial?.(frame),
     });
   }
@@ -173,7 +175,7 @@ export class SocketClient implements ObserverClient, Reporter {
     return [...this.#calling.values()].some(
       ({ ns: own, name, feed, login }) =>
         own === ns &&
-        [service, '*'].includes(name) &&
+        matchesPattern(name, service) &&
         feed.delivered !== undefined &&
         login?.isCallerOf(ns, service),
     );
@@ -216,8 +218,10 @@ export class SocketClient implements ObserverClient, Reporter {
     // A socket can change its token. A single login both names the report and permits its rows.
     const { login } = open.findLast(({ name, login }) => login?.isCallerOf(ns, name)) ?? open.at(-1) ?? {};
     const called = new Set(open.map(({ name }) => name));
+    const prefixes = [...called].filter(isPrefixPattern);
     const mayReport = (name: string) =>
-      (called.has(name) || called.has('*')) && !!login?.isCallerOf(ns, name);
+      (called.has(name) || prefixes.some((pattern) => matchesPattern(pattern, name))) &&
+      !!login?.isCallerOf(ns, name);
     if (!this.#hasReported && [...called].some(mayReport)) this.#countReporter();
     const user = login?.user;
     const byCaller = new Map<string | undefined, ReportRow[]>();

@@ -1,5 +1,5 @@
 import { assert } from '@muster/base';
-import { formatEpoch, isRefusal, KvError } from '@muster/contract';
+import { formatEpoch, isPrefixPattern, isRefusal, KvError } from '@muster/contract';
 import type { CallOptions, ResponseHeader } from '@muster/kv';
 import { SCAN_LIMITS, type ScanLimits } from '@muster/store-access';
 import type { RegistryContext } from '../store/context.ts';
@@ -25,7 +25,7 @@ const IDLE_MS = 60_000;
 type Opener = { readonly context: RegistryContext; readonly token: string | undefined };
 
 /**
- * Keeps the registry in memory. The first read in a namespace loads the whole namespace, and one watch keeps it current. A service
+ * Keeps the registry in memory. The first read in a namespace loads the whole namespace, and one watch keeps it current. A service or a prefix
  * gets a view of its own while its namespace is loading, and if the namespace is too large or a remote cluster permits only a part of
  * it.
  */
@@ -165,8 +165,9 @@ export class Catalog {
         continue;
       }
       const { ns, service } = view.options;
-      const largest =
-        service === '*' ? `, of which ${JSON.stringify(view.largestService)} is the largest so far` : '';
+      const largest = isPrefixPattern(service)
+        ? `, of which ${JSON.stringify(view.largestService)} is the largest so far`
+        : '';
       const detail =
         `the catalog's ${catalogBytes} bytes have no room for ${describeView(ns, service)}${largest}: ` +
         'remove instances or their metadata, or give the server a larger heap (NODE_OPTIONS=--max-old-space-size)';

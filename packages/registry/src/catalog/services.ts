@@ -1,6 +1,14 @@
 /** The parsed content of a namespace's keys. */
+
 import { assert, binaryString, crc32c, setRecent, utf8 } from '@muster/base';
-import { INSTANCE_HEALTHS, INSTANCE_STATUSES, type Instance, isServiceName } from '@muster/contract';
+import {
+  INSTANCE_HEALTHS,
+  INSTANCE_STATUSES,
+  type Instance,
+  isPrefixPattern,
+  isServiceName,
+  parsePrefix,
+} from '@muster/contract';
 import type { Event, KeyValue } from '@muster/kv';
 import {
   decodeInstance,
@@ -14,6 +22,7 @@ import {
 import { decodeChange } from '../store/instances.ts';
 import { AddressIndex, INDEX_BYTES } from './address-index.ts';
 import type { CatalogEntry } from './listing.ts';
+import { PrefixSnapshots } from './prefix-snapshots.ts';
 import { ANSWERS_FACTOR, type KeptOverride, type ServiceState, Snapshot } from './snapshot.ts';
 import { SortedList } from './sorted-list.ts';
 
@@ -27,11 +36,13 @@ const SERVICE_BYTES = 2048;
 const VERSIONS_MAX = 8;
 const NAME_BYTES_MAX = 128;
 const GONE_MAX = 1000;
+/** The kept snapshots of prefixes may together cover the namespace this many times. */
+const OVERLAP_MAX = 2;
 const SLASH = 0x2f;
 
 const NOTHING = new Snapshot([]);
 
-/** The services of one namespace. In every method, the name `*` stands for all of them. */
+/** The services of one namespace. A pattern costs in proportion to the services that it matches. */
 export class Services {
   /** An estimate of the memory that is used once all answers have been asked for. */
   bytes = 0;
@@ -40,32 +51,30 @@ export class Services {
   readonly #services = new SortedList<Service>(({ name }) => name);
   readonly #addresses = new AddressIndex();
   readonly #gone = new Map<string, boolean>();
-  #keys = 0;
+  readonly #snapshots = new PrefixSnapshots();
   #changedAt = 0;
-  #snapshot: Snapshot | undefined;
 
   constructor(ns: string) {
     this.#ns = ns;
     this.#prefixBytes = utf8(servicesPrefix(ns)).length;
   }
 
-  snapshot(name: string): Snapshot {
-    if (name !== '*') return this.#services.get(name)?.snapshot ?? NOTHING;
-    return (this.#snapshot ??= new Snapshot(
-      this.#services.items.map(({ state }) => state),
-      this.#addresses,
-      [...this.#gone],
-    ));
+  snapshot(pattern: string): Snapshot {
+    const prefix = parsePrefix(pattern);
+    if (prefix === undefined) return this.#services.get(pattern)?.snapshot ?? NOTHING;
+    return this.#snapshots.get(prefix) ?? this.#takeSnapshot(prefix);
   }
 
   /** Counts as the store does, so also the keys that are neither instances nor overrides. */
-  keys(name: string): number {
-    return name === '*' ? this.#keys : (this.#services.get(name)?.keys ?? 0);
+  keys(pattern: string): number {
+    const prefix = parsePrefix(pattern);
+    if (prefix === undefined) return this.#services.get(pattern)?.keys ?? 0;
+    return this.#services.listByPrefix(prefix).reduce((sum, { keys }) => sum + keys, 0);
   }
 
-  /** No event for the service has had a later revision. */
-  changedAt(name: string): number {
-    return (name === '*' ? undefined : this.#services.get(name)?.changedAt) ?? this.#changedAt;
+  /** No event for the pattern's services has had a later revision. */
+  changedAt(pattern: string): number {
+    return (isPrefixPattern(pattern) ? undefined : this.#services.get(pattern)?.changedAt) ?? this.#changedAt;
   }
 
   /** The name of the service that takes the most memory. */
@@ -84,12 +93,20 @@ export class Services {
     else this.#change(kv, kv.version === 1 ? 1 : 0, decodeChange(kv, this.#ns));
   }
 
+  #takeSnapshot(prefix: string): Snapshot {
+    const services = this.#services.listByPrefix(prefix);
+    const states = services.map(({ state }) => state);
+    // The addresses and the removed services are those of the whole namespace.
+    const snapshot = prefix ? new Snapshot(states) : new Snapshot(states, this.#addresses, [...this.#gone]);
+    const bytes = services.reduce((sum, service) => sum + service.bytes, SERVICE_BYTES);
+    this.#snapshots.add(prefix, { snapshot, bytes }, OVERLAP_MAX * (this.bytes + SERVICE_BYTES));
+    return snapshot;
+  }
+
   #change(kv: KeyValue, addedKeys: number, instance: Instance | undefined): void {
-    this.#keys += addedKeys;
     this.#changedAt = Math.max(this.#changedAt, kv.modRevision);
-    this.#snapshot = undefined;
     const service = this.#findService(kv.key);
-    if (service === undefined) return;
+    this.#snapshots.invalidate(service.name);
     this.bytes -= service.bytes;
     service.touch(kv.modRevision, addedKeys);
     const id = (instance ?? parseInstanceKey(kv.key, this.#ns))?.id;
@@ -115,10 +132,11 @@ export class Services {
     if (isServiceName(name)) setRecent(this.#gone, name, state.isDrained, GONE_MAX);
   }
 
-  #findService(key: Uint8Array): Service | undefined {
-    const end = key.indexOf(SLASH, this.#prefixBytes);
-    if (end < 0 || end - this.#prefixBytes > NAME_BYTES_MAX) return undefined;
-    const name = binaryString(key.subarray(this.#prefixBytes, end));
+  /** A key that belongs to no service still counts for its prefixes. It gets a name with a slash, which nobody can ask for. */
+  #findService(key: Uint8Array): Service {
+    const start = key.subarray(this.#prefixBytes, this.#prefixBytes + NAME_BYTES_MAX + 1);
+    const end = start.indexOf(SLASH);
+    const name = end < 0 ? `${binaryString(start)}/` : binaryString(start.subarray(0, end));
     let service = this.#services.get(name);
     if (service === undefined) {
       service = new Service(name);

@@ -61,7 +61,7 @@ export const ANSWERS_FACTOR = 2;
 const ANSWER_BYTES = 128;
 const REFERENCE_BYTES = 16;
 
-/** The state of one service, or of all services of a namespace. The methods that return `Steps` yield the bytes that they add to their memory. */
+/** The state of the services of a pattern. The methods that return `Steps` yield the bytes that they add to their memory. */
 export class Snapshot {
   /** The services in the order of their names. A state stays the same object while its service is unchanged. It may have no instances. */
   readonly states: readonly ServiceState[];

@@ -18,6 +18,12 @@ export class SortedList<T> {
     return this.#getIfNamed(this.#findIndex(name), name);
   }
 
+  /** Lists the items whose names begin with `prefix`. */
+  listByPrefix(prefix: string): T[] {
+    const isBeforeEnd = (item: T) => this.#getName(item).slice(0, prefix.length) <= prefix;
+    return this.items.slice(this.#findIndex(prefix), lowerBound(this.items, isBeforeEnd));
+  }
+
   /** Sets the item of that name, or removes it if `item` is `undefined`. Returns the former item. */
   set(name: string, item: T | undefined): T | undefined {
     const at = this.#findIndex(name);

@@ -1,4 +1,4 @@
-/** A copy of one service or of a whole namespace, which lists its keys once and then watches them. */
+/** A copy of the services of a pattern, which lists its keys once and then watches them. */
 
 import { getScheduler } from '@muster/admission';
 import { type Steps, Waiters } from '@muster/base';
@@ -27,7 +27,7 @@ type Reader = { readonly api: EtcdApi; readonly serializable: boolean; readonly 
 
 type ViewOptions = {
   readonly ns: string;
-  /** `*` stands for all services. */
+  /** A name, or a prefix such as `payments-*`. */
   readonly service: string;
   readonly epoch: string;
   /** The view reads with the server's own permissions, and with this token if a remote cluster refuses those permissions. */

@@ -1,6 +1,14 @@
 /** Keeps all rules and lanes in memory. Callers may read only their services, so the server reads the rules for the callers. */
 import { deferred, onAbort, toSpan, utf8Text, waitAtMost } from '@muster/base';
-import { type Instance, isRefusal, type Rollout, type Routing } from '@muster/contract';
+import {
+  type Instance,
+  isPrefixPattern,
+  isRefusal,
+  listPatterns,
+  matchesPattern,
+  type Rollout,
+  type Routing,
+} from '@muster/contract';
 import type { KeyValue, WatchHandle } from '@muster/kv';
 import {
   type CompiledRoute,
@@ -115,10 +123,14 @@ export class RoutingTable {
     return this.#entries.get(`${ns}/${service}`)?.routing;
   }
 
-  /** Lists the routing of a service, or of all services of the namespace if `service` is `*`. */
+  /** Lists the routing of the services that the pattern `service` matches. */
   list({ ns, service }: ServiceId): Routing[] {
-    const entries = service === '*' ? [...this.#entries.values()] : [this.#entries.get(`${ns}/${service}`)];
-    return entries.flatMap((entry) => (entry?.ns === ns && entry.routing) || []);
+    const entries = isPrefixPattern(service)
+      ? [...this.#entries.values()]
+      : [this.#entries.get(`${ns}/${service}`)];
+    return entries.flatMap(
+      (entry) => (entry?.ns === ns && matchesPattern(service, entry.service) && entry.routing) || [],
+    );
   }
 
   /** Returns the same array until the rules are written again, or `undefined` if there are none. */
@@ -155,7 +167,7 @@ export class RoutingTable {
     return value === undefined ? this.#allowsLanes : utf8Text(value) === 'true';
   }
 
-  /** Subscribes to a service, or to all services if `service` is `*`. Returns a function that ends the subscription. */
+  /** Subscribes to the services that the pattern `service` matches. Returns a function that ends the subscription. */
   subscribe({ ns, service }: ServiceId, listener: Listener): () => void {
     const name = `${ns}/${service}`;
     const listeners = this.#listeners.get(name) ?? new Set();
@@ -257,7 +269,7 @@ export class RoutingTable {
     if (!rules && !revoked && entry.lanes.size === 0) this.#entries.delete(`${ns}/${service}`);
     if (JSON.stringify(routing) === JSON.stringify(entry.routing)) return;
     entry.routing = routing;
-    for (const name of [service, '*'])
+    for (const name of listPatterns(service))
       for (const listener of this.#listeners.get(`${ns}/${name}`) ?? []) listener(service);
   }
 }

@@ -7,5 +7,5 @@ export type KeyRecord = { readonly header: ResponseHeader; readonly kv: KeyValue
 /** Throws to refuse a write. The write takes effect only if the key is still as this function has seen it. */
 export type Precondition = (current: KeyRecord) => void;
 
-/** A compare-and-set is tried this often before the call fails with CONFLICT. */
+/** A compare-and-set is tried this often in a row. */
 export const CAS_ATTEMPTS = 8;

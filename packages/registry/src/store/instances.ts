@@ -24,10 +24,10 @@ import {
   withMembers,
 } from '@muster/services';
 
-/** Names the service or the namespace to read. */
+/** Names the services to read. */
 export type CatalogQuery = {
   readonly ns: string;
-  /** `*` stands for all services. */
+  /** A name, or a prefix such as `payments-*`. */
   readonly service: string;
   /** Accepts the state of the member that is asked, which needs no leader and may be stale. */
   readonly serializable?: boolean;

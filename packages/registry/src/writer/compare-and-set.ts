@@ -1,5 +1,6 @@
 /** Every change reads an instance's key, and writes the key only if it is still the same. */
 
+import { conflictPauseMs, sleep } from '@muster/base';
 import { ifModRevision, KvError } from '@muster/contract';
 import type {
   ActRequest,
@@ -14,7 +15,8 @@ import type { Author, InstanceId } from '@muster/services';
 import { type ActStore, performAct, type StoreContext } from '@muster/store-access';
 import type { Audit } from '../events/audit.ts';
 import type { LoginOptions } from '../revocation/login-ids.ts';
-import type { KeyRecord, Precondition } from '../store/conditions.ts';
+import { CAS_ATTEMPTS, type KeyRecord, type Precondition } from '../store/conditions.ts';
+import { conflict } from './errors.ts';
 import type { OverridePruner } from './override-pruner.ts';
 
 /** What all changes of one server share. */
@@ -37,6 +39,8 @@ export type Change = {
   readonly key: Uint8Array;
   readonly call: CallOptions;
   readonly precondition: Precondition | undefined;
+  /** When the change began, on the context's clock. */
+  readonly beganAtMs: number;
 };
 
 /** What happens together with the write of an instance's key. */
@@ -46,6 +50,23 @@ type Extras = Partial<ActRequest> & {
   /** What must hold for the key. By default it must be unchanged. */
   readonly condition?: Compare;
 };
+
+/** The time that a change has if its call has no timeout. */
+const TIMEOUT_MS = 10_000;
+
+/**
+ * Resolves when a change may be tried again after its attempt number `attempt`. Each conflict is another writer's success, so the change
+ * goes on for as long as its client waits, and then rejects with CONFLICT. The first attempts follow each other at once.
+ */
+export async function awaitNextAttempt({ context, call, beganAtMs }: Change, attempt: number): Promise<void> {
+  if (attempt + 1 < CAS_ATTEMPTS) return;
+
+  const { clock, prng } = context;
+  const pauseMs = conflictPauseMs(attempt + 1 - CAS_ATTEMPTS, prng);
+  const leftMs = beganAtMs + (call.timeoutMs ?? TIMEOUT_MS) - clock.nowMs();
+  if (pauseMs >= leftMs || call.caller?.aborted) throw conflict();
+  await sleep(clock, pauseMs);
+}
 
 /**
  * Resolves with what `read` finds. On a member, the first attempt spares the round trip of a linearizable read. A stale state does no
@@ -74,13 +95,13 @@ export async function readInstance({ context, key, call }: Change, serializable 
   return { header, kv: kvs[0] };
 }
 
-/** Writes the instance's key if it is still `kv`. */
+/** Writes the instance's key if it is still `kv`. `lease left` is a conflict after which the lease of `grant` exists without a key. */
 export async function putIf(
   { writer, key, call }: Change,
   kv: KeyValue | undefined,
   write: Pick<PutRequest, 'value' | 'lease' | 'ignoreLease'>,
   { compare = [], grant, writes = [], thenDelete, release, author, condition }: Extras = {},
-): Promise<WithHeader<ActResult> | 'conflict' | 'lease gone'> {
+): Promise<WithHeader<ActResult> | 'conflict' | 'lease left' | 'lease gone'> {
   const act: ActRequest = {
     compare: [condition ?? ifModRevision(key, kv?.modRevision), ...compare],
     grant,
@@ -93,7 +114,8 @@ export async function putIf(
   };
   try {
     const result = await performAct(writer.store, act, call, audit);
-    return result.succeeded ? result : 'conflict';
+    if (result.succeeded) return result;
+    return result.ttlSeconds > 0 ? 'lease left' : 'conflict';
   } catch (error) {
     if (KvError.from(error).code === 'LEASE_NOT_FOUND') return 'lease gone';
     throw error;

@@ -3,11 +3,10 @@
 import { type Heartbeat, leaseIdFromHex } from '@muster/contract';
 import type { KeyValue } from '@muster/kv';
 import { checkWellFormed, decodeStored, type StoredInstance } from '@muster/services';
-import { CAS_ATTEMPTS } from '../store/conditions.ts';
 import { diffHeartbeat, updateDocument } from '../store/instances.ts';
-import { type Change, putIf, readInstance } from './compare-and-set.ts';
+import { awaitNextAttempt, type Change, putIf, readInstance } from './compare-and-set.ts';
 import { removeIfMisleading } from './deregister.ts';
-import { conflict, expired, takenOver, takesNoLease } from './errors.ts';
+import { expired, takenOver, takesNoLease } from './errors.ts';
 import { renewIfLate } from './leases.ts';
 import type { Registered } from './register.ts';
 
@@ -20,7 +19,7 @@ export async function heartbeat(change: Change, beat: Heartbeat): Promise<Regist
   // Lease 0 belongs to nobody, but would stand for any lease in the read.
   const read = writer.isMember && own !== 0n ? { key, keysOnly: !hasReport, renewLease: own ?? 0n } : { key };
 
-  for (let attempt = 0; attempt < CAS_ATTEMPTS; attempt++) {
+  for (let attempt = 0; ; await awaitNextAttempt(change, attempt++)) {
     const { header, kvs, renewedSeconds } = await renewIfLate(change, own, context.api.range(read, call));
     const kv = kvs[0];
     if (!kv) throw expired(name);
@@ -37,7 +36,6 @@ export async function heartbeat(change: Change, beat: Heartbeat): Promise<Regist
     if (typeof outcome !== 'string')
       return { ...registered, header: outcome.header, modRevision: outcome.revision };
   }
-  throw conflict();
 }
 
 async function isPermanent(change: Change): Promise<boolean> {

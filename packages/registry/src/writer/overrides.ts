@@ -21,11 +21,10 @@ import {
   REASON,
   type StoredInstance,
 } from '@muster/services';
-import { CAS_ATTEMPTS } from '../store/conditions.ts';
 import { encodeStored, isSameOverride, updateDocument } from '../store/instances.ts';
 import { buildAuthor } from './authors.ts';
-import { type Change, putIf, readForWrite, readInstance } from './compare-and-set.ts';
-import { conflict, malformed, noSuchInstance } from './errors.ts';
+import { awaitNextAttempt, type Change, putIf, readForWrite, readInstance } from './compare-and-set.ts';
+import { malformed, noSuchInstance } from './errors.ts';
 import { deleteOrphanedOverride } from './override-pruner.ts';
 
 type StoredOverride = {
@@ -68,7 +67,7 @@ export async function patchOverride(
   const { context, writer, name, call } = change;
   checkWellFormed(patch);
   checkValues({ reason: REASON }, { reason: patch.reason ?? undefined });
-  for (let attempt = 0; attempt < CAS_ATTEMPTS; attempt++) {
+  for (let attempt = 0; ; await awaitNextAttempt(change, attempt++)) {
     const { header, kv, before, lasting, override, isSame } = await readForWrite(
       change,
       attempt,
@@ -91,7 +90,6 @@ export async function patchOverride(
       kv: { ...kv, value, version: kv.version + 1, modRevision: outcome.revision },
     };
   }
-  throw conflict();
 }
 
 /** Reads an instance and its override, and merges the patch into that. */

@@ -4,15 +4,14 @@ import { assert } from '@muster/base';
 import { type InstancePut, KvError } from '@muster/contract';
 import type { KeyValue, ResponseHeader } from '@muster/kv';
 import { decodeStored, hasAddress, parseRegistration, type StoredInstance } from '@muster/services';
-import { implicitLeaseId, isImplicitLease, revokePrevious } from '@muster/store-access';
+import { implicitLeaseId, isImplicitLease, revokeGranted, revokeUnused } from '@muster/store-access';
 import { namesLogin, RequestLogin } from '../revocation/login-ids.ts';
-import { CAS_ATTEMPTS } from '../store/conditions.ts';
 import { buildDocument, isAt, isSameDocument, trackServing } from '../store/instances.ts';
 import { type AuthoredDocument, recordAuthors } from './authors.ts';
 import { deleteCheckKeys, planCheckKeys } from './checks.ts';
-import { type Change, putIf, readForWrite, readInstance } from './compare-and-set.ts';
+import { awaitNextAttempt, type Change, putIf, readForWrite, readInstance } from './compare-and-set.ts';
 import { removeIfMisleading } from './deregister.ts';
-import { conflict, takesNoLease } from './errors.ts';
+import { takesNoLease } from './errors.ts';
 import { type Lease, renewIfLate, renewOwnLease, reuseLease } from './leases.ts';
 import { readOverride, withOverride } from './overrides.ts';
 
@@ -45,8 +44,25 @@ type Draft = {
 
 /** See `Registry.register`. */
 export async function register(change: Change, fields: InstancePut): Promise<Registered> {
-  const { writer, name, call } = change;
+  const { context, call } = change;
   const registration = parseRegistration(fields);
+  let leftLease: bigint | undefined;
+  try {
+    return await registerWithRetries(change, registration, () => (leftLease = registration.lease));
+  } catch (error) {
+    // After any other failure the client sends the registration again, and may be using the lease already.
+    if (leftLease && KvError.from(error).row.http < 429) await revokeGranted(context, leftLease, call);
+    throw error;
+  }
+}
+
+/** `onLeaseLeft` is called when an attempt has granted the lease that the client has named, and has written nothing. */
+async function registerWithRetries(
+  change: Change,
+  registration: Registration,
+  onLeaseLeft: () => void,
+): Promise<Registered> {
+  const { writer, name, call } = change;
   const { put, ttlSeconds, lease: wanted } = registration;
   assert(
     put.lane === undefined || name.ns.startsWith(`~${put.lane}.`),
@@ -56,7 +72,7 @@ export async function register(change: Change, fields: InstancePut): Promise<Reg
     writer.logins && namesLogin(writer.logins, call) ? new RequestLogin(writer.logins, call) : undefined;
 
   let reused: Lease | undefined;
-  for (let attempt = 0, pauses = 0; attempt < CAS_ATTEMPTS; attempt++) {
+  for (let attempt = 0, pauses = 0; ; await awaitNextAttempt(change, attempt++)) {
     const read = readForWrite(change, attempt, (serializable) => readForOwner(change, serializable), isNew);
     // A repeated registration may be its owner's only renewal. But only a registration that names its lease is known to come from the owner.
     const found = await (wanted === undefined ? read : renewIfLate(change, wanted, read));
@@ -64,10 +80,10 @@ export async function register(change: Change, fields: InstancePut): Promise<Reg
     const outcome = await store(change, registration, { found, draft, held: draft.kept ?? reused, login });
     if (typeof outcome === 'object') return outcome;
 
+    if (outcome === 'lease left') onLeaseLeft();
     if (outcome === 'lease gone') reused = undefined;
     if (outcome === 'lease exists' && wanted) reused = await reuseLease(change, wanted, ttlSeconds, pauses++);
   }
-  throw conflict();
 }
 
 /** A new instance is always written. Its override is compared too, unless the caller may not read it. */
@@ -118,7 +134,7 @@ type Write = AuthoredDocument & {
 
 /** Writes the draft, unless the store has it already. A text says why another attempt is needed. */
 async function store(change: Change, registration: Registration, attempt: Attempt) {
-  const { context, key, call } = change;
+  const { context, call } = change;
   const { header, kv, listed } = attempt.found;
   const { stored, kept } = attempt.draft;
   const write = await planWrite(change, registration, attempt);
@@ -131,7 +147,7 @@ async function store(change: Change, registration: Registration, attempt: Attemp
   const { lease } = write;
   const modRevision = outcome.revision;
   if (listed?.check) await deleteCheckKeys(change, modRevision, listed.check, stored.check);
-  if (listed?.check && kv && kv.lease !== lease) await revokePrevious(context, key, kv, call);
+  if (listed?.check && kv?.lease && kv.lease !== lease) await revokeUnused(context, kv.lease, call);
 
   const { ttlSeconds } = attempt.held ?? outcome;
   return { header: outcome.header, created: !kv, lease, ttlSeconds, modRevision };
@@ -165,7 +181,7 @@ async function performWrite(change: Change, { ttlSeconds }: Registration, attemp
   const { kv, lasting, listed } = found;
   const { value, registrant, author, lease, checkKeys } = write;
   // The lease changes with the owner and with the TTL. The keys of a former check may still hold the previous lease.
-  const endsLease = kv && kv.lease !== lease && !listed?.check && isImplicitLease(kv.lease, key);
+  const endsLease = kv?.lease && kv.lease !== lease && !listed?.check;
   const release = endsLease ? kv.lease : undefined;
   const grant = held ? undefined : { id: lease, ttlSeconds };
   const compare = [...checkKeys.compare, ...lasting.unchanged];

@@ -1,25 +1,26 @@
 /** An operator's calls. Each function only describes a request, which `send` makes with a client's login and failover. */
-import type {
-  ClusterState,
-  ClusterStatus,
-  EventList,
-  EventType,
-  Instance,
-  InstanceFilter,
-  InstanceList,
-  InstancePatch,
-  InstancePut,
-  Lanes,
-  LanesPut,
-  RegistrationResult,
-  Rollout,
-  RolloutPatch,
-  RolloutStart,
-  Rules,
-  ServiceList,
-  SyncStatus,
-  Traffic,
-  TrafficBy,
+import {
+  type ClusterState,
+  type ClusterStatus,
+  type EventList,
+  type EventType,
+  type Instance,
+  type InstanceFilter,
+  type InstanceList,
+  type InstancePatch,
+  type InstancePut,
+  isPrefixPattern,
+  type Lanes,
+  type LanesPut,
+  type RegistrationResult,
+  type Rollout,
+  type RolloutPatch,
+  type RolloutStart,
+  type Rules,
+  type ServiceList,
+  type SyncStatus,
+  type Traffic,
+  type TrafficBy,
 } from '@muster/contract';
 import { listInstanceNeeds } from '../transport/optional-fields.ts';
 import type { ApiRequest } from './request.ts';
@@ -157,19 +158,29 @@ const locate = ({ service, ns }: ServiceName, what: string) => ({
 });
 
 /** Counts the instances of each service. */
-export const listServices = (query: InNamespace = {}): ApiRequest<ServiceList> => ({
+export const listServices = (
+  query: InNamespace & {
+    /** Lists only the services whose names begin so. Default: all services. */
+    readonly prefix?: string | undefined;
+  } = {},
+): ApiRequest<ServiceList> => ({
   path: '/v1/services',
   query,
 });
 
-/** Lists the instances of a service that pass the filter, in the order of their ids. An unknown service has none. */
+/**
+ * Lists the instances that pass the filter, in the order of their services and ids. `service` may be a prefix such as `payments-*`,
+ * except in a lane. An unknown service has none.
+ */
 export function listInstances(
   service: Omit<InstanceName, 'id'>,
   { metadata = {}, ...filter }: InstanceFilter = {},
 ): ApiRequest<InstanceList> {
   const { path, query } = locate(service, 'instances');
   const meta = Object.entries(metadata).map(([name, value]) => `${name}=${value}`);
-  return { path, query: { ...query, lane: service.lane, ...filter, meta } };
+  const selection = { ...query, lane: service.lane, ...filter, meta };
+  if (!isPrefixPattern(service.service)) return { path, query: selection };
+  return { path: '/v1/instances', query: { service: service.service, ...selection } };
 }
 
 /** Reads a service's traffic rules. */

@@ -10,7 +10,7 @@ import {
   readLane,
   type ServicePool,
 } from '@muster/calls';
-import { DEFAULT_NAMESPACE } from '@muster/contract';
+import { DEFAULT_NAMESPACE, isPrefixPattern } from '@muster/contract';
 import type { Dispatcher } from 'undici';
 import type { InternalClient } from '../client.ts';
 import { MusterError } from '../core/errors.ts';
@@ -22,7 +22,6 @@ import { createNameDispatcher, installDispatch } from './calls/global-dispatcher
 import { isByName, parseService } from './calls/service-names.ts';
 import type { Fetch, LowLevelClient, ServiceView } from './client-types.ts';
 import { CalledServices } from './discovery/called-services.ts';
-import { ListToCall } from './discovery/list-to-call.ts';
 import { ViewManager, type ViewManagerOptions } from './discovery/view-manager.ts';
 import type { Dispatch, Integration, SendFetch } from './integrations/integration.ts';
 import { releaseOlderClients } from './process/hot-reload.ts';
@@ -125,13 +124,11 @@ export class CallsByName {
   }
 
   async discover(name: string, how?: DiscoverOptions): Promise<ServiceView> {
-    const { view, pool, retaining } = await this.#views.open(name, { calls: name !== '*', ...how });
-    // A filter on the status asks for more than the instances to call.
-    const toCall = how?.status === undefined ? new ListToCall(view) : undefined;
+    const { view, pool, retaining } = await this.#views.open(name, { calls: !isPrefixPattern(name), ...how });
     return {
       namespace: this.namespace,
       get instances() {
-        return (toCall ?? view).instances;
+        return view.instances;
       },
       get all() {
         return view.all;
@@ -149,7 +146,6 @@ export class CallsByName {
         checkEvent('a view', event, 'change', 'stale', 'suspects', 'routing');
         const own = listener as (value: unknown) => void;
         if (event === 'routing') return view.routingChanged.add(own);
-        if (event === 'change' && toCall) return toCall.onChange(own);
         if (event !== 'suspects') return view.on(event as 'change', own);
         return retaining.suspectsChanged.add(() => own(retaining.suspects));
       },

@@ -122,7 +122,7 @@ export interface Services {
   /** Lists the names of all services that have instances. */
   names(): Promise<readonly string[]>;
   /**
-   * Returns a live view of a service once the first snapshot is complete. `*` selects all services.
+   * Returns a live view of a service once the first snapshot is complete. `payments-*` selects all services that begin so, and `*` all.
    *
    * @example
    * const orders = await muster.services.discover('orders', { version: '^2' });

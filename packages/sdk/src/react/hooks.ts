@@ -19,7 +19,7 @@ import type { WatchClient } from '../modular/watch-client.ts';
 import { type DiscoverOptions, FILTER_OPTIONS, type Instance } from '../services/service-view.ts';
 import type { TokenAuth, TokenFunction } from '../transport/tokens.ts';
 import { SOCKET_CONTEXTS } from '../watch/socket-context.ts';
-import { type LiveResult, LiveStore, LOADING, type Open } from './live-store.ts';
+import { keepData, type LiveResult, LiveStore, LOADING, type Open } from './live-store.ts';
 import { keySource, serviceSource } from './sources.ts';
 
 /** Without a provider, hooks connect to the page's origin. */
@@ -81,9 +81,11 @@ export function useLive<T>(id: string | undefined, open: Open<T>): LiveResult<T>
     () => (listener: () => void) => (id === undefined ? () => {} : store.subscribe(id, open, listener)),
     [store, id],
   );
+  // biome-ignore lint/correctness/useExhaustiveDependencies: data is kept only for the same store and `id`.
+  const keep = useMemo(() => keepData<T>(), [store, id]);
   return useSyncExternalStore(
     subscribe,
-    () => (id === undefined ? IDLE : store.result<T>(id)),
+    () => (id === undefined ? IDLE : keep(store.result<T>(id))),
     () => (id === undefined ? IDLE : LOADING),
   );
 }
@@ -93,14 +95,14 @@ export type ServiceOptions = {
   readonly [Name in Exclude<keyof DiscoverOptions, 'signal'>]?: DiscoverOptions[Name] | undefined;
 };
 
-/** `data` has the instances that are `up`, or those that match the `status` filter, sorted by service and id. */
+/** `data` has the instances to call, or those that match the `status` filter, sorted by service and id. */
 export type ServiceResult = LiveResult<readonly Instance[]> & {
   /** This also has the instances that are starting, draining, down or in maintenance. */
   readonly all: readonly Instance[] | undefined;
 };
 
 /**
- * Follows the instances of a service, or of all services with `*`. With `null` or `undefined` it does nothing. Throws
+ * Follows the instances of a service, or of all with a prefix such as `payments-*`. With `null` or `undefined` it does nothing. Throws
  * `BAD_REQUEST` on an unknown option.
  */
 export function useService(name: string | null | undefined, options: ServiceOptions = {}): ServiceResult {

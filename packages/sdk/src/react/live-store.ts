@@ -23,6 +23,22 @@ export const LOADING: LiveResult<never> = {
   error: undefined,
 };
 
+/**
+ * Returns a function that fills a result without data with the data that it has seen last, as stale. React ends the subscriptions
+ * below a hidden `<Activity>` but keeps the components, which must find their data when they are shown again.
+ */
+export function keepData<T>(): (result: LiveResult<T>) => LiveResult<T> {
+  let given: LiveResult<T> | undefined;
+  let shown: LiveResult<T> = LOADING;
+  return (result) => {
+    if (result === given) return shown;
+    given = result;
+    const isLost = result.data === undefined && shown.data !== undefined;
+    shown = isLost ? { ...result, data: shown.data, isLoading: false, isStale: true } : result;
+    return shown;
+  };
+}
+
 /** One subscription, as the store reads it. */
 export type Source<T> = {
   /** `cause` says why the data is not current, and is empty if it is merely not there yet. */

@@ -35,7 +35,9 @@ export function serviceSource(name: string, filter: Omit<DiscoverOptions, 'signa
     return {
       read() {
         const { stale, error } = view;
-        if ((data || !stale) && data?.all !== view.all) data = { instances: view.instances, all: view.all };
+        const { instances, all } = view;
+        if ((data || !stale) && (data?.all !== all || data.instances !== instances))
+          data = { instances, all };
         return { data, cause: stale === notLoaded ? '' : stale ? stale.cause : undefined, error };
       },
       close() {

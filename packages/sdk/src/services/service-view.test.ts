@@ -262,3 +262,26 @@ test('a view reports the changes of a snapshot before it reports that it is curr
     ['stale', false],
   ]);
 });
+
+test("a version that was rolled back leaves the instances to call, in a page's view too", () => {
+  const setupView = setup();
+  const { view, diffs, begin, event, transport } = setupView;
+  const putVersion =
+    (id: string, version: string) =>
+    (rev: number): ServiceEvent => ({
+      type: 'put',
+      instance: { ...instance(id, rev), version, url: `http://${id}` },
+    });
+  const route = (weight: number) => {
+    const to = [{ weight: 100 - weight }, { version: '2', weight }];
+    const services = [{ service: 'orders', routes: [{ to }], lanes: [] }];
+    transport.socket.say({ t: 'routing', id: transport.socket.subs.at(-1)?.id ?? '', services });
+  };
+  begin([]);
+  event(putVersion('old', '1'), putVersion('new', '2'));
+  route(5);
+  assert.deepEqual([setupView.ids, diffs.length], [['new', 'old'], 1]);
+  route(0);
+  assert.deepEqual([setupView.ids, diffs.length], [['old'], 2]);
+  assert.equal(view.all.length, 2);
+});

@@ -1,6 +1,6 @@
 import { type Clock, type Deferred, deferred } from '@muster/base';
 import type { InstanceFilter, Routing, ServiceEvent, Instance as WireInstance } from '@muster/contract';
-import { instanceIdentity, isServing } from '@muster/services';
+import { instanceIdentity } from '@muster/services';
 import { abortable } from '../core/abort.ts';
 import { closedError, MusterError } from '../core/errors.ts';
 import { Listeners, type Off } from '../core/events.ts';
@@ -9,6 +9,7 @@ import { SERVICE_SHAPE } from '../watch/item-shapes.ts';
 import type { SocketContext } from '../watch/socket-context.ts';
 import { Subscription } from '../watch/subscription.ts';
 import type { SessionBatch, SessionStatus } from '../watch/watch-session.ts';
+import { isSameList, listToCall } from './list-to-call.ts';
 
 /**
  * An instance of a service. `pick()` and `explain()` mark it as `suspect` if its registration has expired although it may
@@ -32,7 +33,7 @@ export const FILTER_OPTIONS = {
 export type DiscoverOptions = InstanceFilter & {
   /**
    * Whether this program sends requests to the instances. If so, a draining instance waits until this view has seen the
-   * drain. The default is true in Node, except for `*`, and false in browsers and in `@muster/sdk/modular`.
+   * drain. The default is true in Node, except for a name with a star, and false in browsers and in `@muster/sdk/modular`.
    */
   readonly calls?: boolean;
   /** Cancels the wait for the first snapshot. By default `discover` waits indefinitely. */
@@ -69,7 +70,7 @@ export type ViewEvents = {
 /** The live instances of a service. A watch keeps the view up to date, and it keeps its last state while disconnected. */
 export interface ServiceView extends AsyncDisposable {
   /**
-   * The instances to call, sorted by service and id: the local ones that are serving, or else all that are `up`. In Node, traffic
+   * The instances to call, sorted by service and id: the local ones that are serving, or else all that are `up`. Traffic
    * rules leave out those without a share, such as a version that was rolled back. With a `status` filter, it has all that match.
    * Each change creates a new array.
    */
@@ -83,7 +84,7 @@ export interface ServiceView extends AsyncDisposable {
   /**
    * Calls `listener` at each event, until the returned function is called.
    *
-   * - `change`: instances were added, changed or removed. The listener gets the `Diff`.
+   * - `change`: instances were added, changed or removed. The listener gets the `Diff`, which is empty if only traffic rules have changed `instances`.
    * - `stale`: the view has lost or regained the registry. The listener gets the new value of `stale`.
    */
   on<Name extends 'change' | 'stale'>(event: Name, listener: ViewEvents[Name]): Off;
@@ -128,21 +129,6 @@ export function checkName(name: unknown): void {
   throw new MusterError('BAD_REQUEST', `name: expected a service such as orders; got ${name}`);
 }
 
-/** Returns the local instances that are serving, and of a service that has none, all that are `up`. A filter may ask for more. */
-export function listToCall(
-  all: readonly Instance[],
-  { status, health }: InstanceFilter,
-): readonly Instance[] {
-  if (status) return all;
-
-  const servesHere = (instance: Instance) =>
-    !instance.cluster && isServing(health ? { ...instance, health: 'passing' } : instance);
-  const served = new Set(all.filter(servesHere).map((instance) => instance.service));
-  return all.filter((instance) =>
-    served.has(instance.service) ? servesHere(instance) : instance.status === 'up',
-  );
-}
-
 export class LiveServiceView implements InternalView {
   stale: Stale;
   revision = 0;
@@ -184,19 +170,7 @@ export class LiveServiceView implements InternalView {
         onBookmark: (at) => {
           this.revision = at.rev;
         },
-        onRouting: ({ services, replace }) => {
-          if (replace) this.routing.clear();
-          for (const serviceRouting of services) {
-            if (
-              serviceRouting.affinity ||
-              serviceRouting.revoked ||
-              serviceRouting.routes.length + serviceRouting.lanes.length > 0
-            )
-              this.routing.set(serviceRouting.service, serviceRouting);
-            else this.routing.delete(serviceRouting.service);
-          }
-          this.routingChanged.emit();
-        },
+        onRouting: ({ services, replace }) => this.#onRouting(services, replace),
         onStatus: (status, cause) => this.#onStatus(status, cause),
         onFailed: (error) => this.#onFailed(error),
       },
@@ -204,7 +178,7 @@ export class LiveServiceView implements InternalView {
   }
 
   get instances(): readonly Instance[] {
-    this.#toCall ??= listToCall(this.all, this.#filter);
+    this.#toCall ??= listToCall(this.all, this.#filter, this.routing);
     return this.#toCall;
   }
 
@@ -273,6 +247,28 @@ export class LiveServiceView implements InternalView {
     if (added.length + changed.length + removed.length > 0)
       this.#changes.emit({ added, changed, removed, revision: batch.at.rev });
     if (wasStale && !this.stale) this.#staleness.emit(false);
+  }
+
+  #onRouting(services: readonly Routing[], replace: boolean | undefined): void {
+    const names = new Set([
+      ...(replace ? this.routing.keys() : []),
+      ...services.map(({ service }) => service),
+    ]);
+    const touched =
+      names.size > 0 ? [...this.#live.values()].filter(({ service }) => names.has(service)) : [];
+    const before = listToCall(touched, this.#filter, this.routing);
+
+    if (replace) this.routing.clear();
+    for (const routing of services) {
+      const { service, affinity, revoked, routes, lanes } = routing;
+      if (affinity || revoked || routes.length + lanes.length > 0) this.routing.set(service, routing);
+      else this.routing.delete(service);
+    }
+
+    const isListSame = isSameList(before, listToCall(touched, this.#filter, this.routing));
+    if (!isListSame) this.#toCall = undefined;
+    this.routingChanged.emit();
+    if (!isListSame) this.#changes.emit({ added: [], changed: [], removed: [], revision: this.revision });
   }
 
   #inferReason({ status, permanent }: Instance, epoch: string): RemovalReason {

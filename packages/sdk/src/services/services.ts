@@ -119,7 +119,7 @@ export interface Services {
    * registry refuses.
    */
   register(options: RegisterOptions): Promise<Registration>;
-  /** Returns a live view of a service once the first snapshot is complete. `*` selects all services. */
+  /** Returns a live view of a service once the first snapshot is complete. `payments-*` selects all services that begin so, and `*` all. */
   discover(name: string, options?: DiscoverOptions): Promise<ServiceView>;
 }
 

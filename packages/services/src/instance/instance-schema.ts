@@ -14,6 +14,7 @@ import {
   isInstanceId,
   isNamespace,
   isServiceName,
+  isServicePattern,
   isWildcard,
   KvError,
   leaseIdFromHex,
@@ -88,6 +89,11 @@ export const NAME_FIELDS = {
     ...text(`a namespace ${NAME_RULE} 64 of those and '._-'`, isNamespace),
     help: 'The namespace of the service. The default is "default".',
   },
+} satisfies Fields;
+
+/** This says which services are read or followed. */
+export const PATTERN_FIELDS = {
+  name: text(`${NAME_FIELDS.name.expected}, or a prefix such as payments-*`, isServicePattern),
 } satisfies Fields;
 
 /**

@@ -2,7 +2,9 @@
  * The keys of registrations. `/muster/<namespace>/services/<service>/<id>` holds an instance's JSON document, and
  * `…/<id>/override` holds the fields that an operator has set for it.
  */
+
 import { toSpan, utf8, utf8TextOrUndefined } from '@muster/base';
+import { parsePrefix } from '@muster/contract';
 
 /** The prefix of all namespaces, and of the registry's other keys. */
 export const REGISTRY_PREFIX = '/muster/';
@@ -12,9 +14,9 @@ export const OVERRIDE_SUFFIX = '/override';
 /** Names and ids have the patterns of the REST API, so that an operator can address every instance that is called. */
 const INSTANCE = /^\/muster\/([^/]+)\/services\/([A-Za-z0-9][\w.-]{0,127})\/([A-Za-z0-9][\w.:@-]{0,127})$/;
 
-/** The key prefix of a namespace or of one service. It ends in `/`, so that `user` never matches `user-admin`. */
-export function servicesPrefix(namespace: string, service = ''): string {
-  return `/muster/${namespace}/services/${service === '' ? '' : `${service}/`}`;
+/** The key prefix of the services of a pattern. That of a single service ends in `/`, so that `user` never matches `user-admin`. */
+export function servicesPrefix(namespace: string, pattern = '*'): string {
+  return `/muster/${namespace}/services/${parsePrefix(pattern) ?? `${pattern}/`}`;
 }
 
 /** Parses an instance's key. Returns `undefined` for any other key. */
@@ -27,10 +29,11 @@ export function instanceOfKey(
 
 export const isInstanceKey = (key: string): boolean => INSTANCE.test(key);
 
-/** Parses a `servicesPrefix`, where a whole namespace has the name `*`. Returns `undefined` for any other key. */
+/** Parses a `servicesPrefix`, whose `name` is a pattern. Returns `undefined` for any other key. */
 export function serviceOfPrefix(key: string): { readonly ns: string; readonly name: string } | undefined {
-  const [, ns, name = '*'] = /^\/muster\/([^/]+)\/services\/(?:([A-Za-z0-9][\w.-]*)\/)?$/.exec(key) ?? [];
-  return ns === undefined ? undefined : { ns, name };
+  const [, ns, name = '', slash] =
+    /^\/muster\/([^/]+)\/services\/(?:([A-Za-z0-9][\w.-]*)(\/)?)?$/.exec(key) ?? [];
+  return ns === undefined ? undefined : { ns, name: slash ? name : `${name}*` };
 }
 
 /**
@@ -67,9 +70,9 @@ export function overrideKey({ ns, service, id }: InstanceId): Uint8Array {
   return instanceKey({ ns, service, id: `${id}${OVERRIDE_SUFFIX}` });
 }
 
-/** The key range of one service, or of the whole namespace if `service` is `*`. */
-export function serviceSpan(ns: string, service: string): { key: Uint8Array; rangeEnd: Uint8Array } {
-  return toSpan(servicesPrefix(ns, service === '*' ? undefined : service));
+/** The key range of the services of a pattern. */
+export function serviceSpan(ns: string, pattern: string): { key: Uint8Array; rangeEnd: Uint8Array } {
+  return toSpan(servicesPrefix(ns, pattern));
 }
 
 /** Returns `undefined` unless the key is that of an instance in `ns`. */

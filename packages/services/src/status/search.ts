@@ -6,7 +6,7 @@ type Test = (instance: Instance) => boolean;
 
 /** A word ends at a space, unless that is within quotes. */
 const WORD = /(?:"(?:[^"\\]|\\.)*"|\S)+/g;
-const NAMED_WORD = /^([\w.-]+)=(.*)$/s;
+const NAMED_WORD = /^([\w.-]+)(!=|==?)(.*)$/s;
 const QUOTED = /^"(.*)"$/s;
 
 /** The values that a word such as `zone=a` is compared with. */
@@ -24,11 +24,11 @@ const FIELDS = new Map<string, (instance: Instance) => readonly (string | undefi
 ]);
 
 /**
- * Returns a test of whether an instance has all words. `zone=a` compares one field exactly, as the filters of a lookup do, and `zone=`
- * finds the instances without a zone. Any other word may occur anywhere, in any case.
+ * Returns a test of whether an instance has all words. `zone=a` compares one field exactly, as the filters of a lookup do, `zone!=a`
+ * finds the others, and `zone=` finds the instances without a zone. Any other word may occur anywhere, in any case.
  */
 export function compileSearch(search: string): Test {
-  const words = search.replace(/ = /g, '=').match(WORD) ?? [];
+  const words = search.replace(/ (!=|==?) /g, '$1').match(WORD) ?? [];
   const named = words.flatMap((word) => compileNamedWord(word) ?? []);
   const plain = words.filter((word) => !NAMED_WORD.test(word)).map((word) => unquote(word).toLowerCase());
   return (instance) => {
@@ -40,15 +40,20 @@ export function compileSearch(search: string): Test {
 
 /** Returns the word that finds the instances whose field has this value. */
 export function toSearchWord(field: string, value: string): string {
-  return /[\s"]/.test(value) ? `${field}="${value.replace(/["\\]/g, '\\$&')}"` : `${field}=${value}`;
+  return /[\s"]|^=/.test(value) ? `${field}="${value.replace(/["\\]/g, '\\$&')}"` : `${field}=${value}`;
 }
 
 const unquote = (text: string): string => QUOTED.exec(text)?.[1]?.replace(/\\(.)/g, '$1') ?? text;
 
-/** A name that is no field is that of metadata. `meta.zone` names the metadata `zone`. */
 function compileNamedWord(word: string): Test | undefined {
-  const [, name, typed = ''] = NAMED_WORD.exec(word) ?? [];
+  const [, name, operator, typed = ''] = NAMED_WORD.exec(word) ?? [];
   if (name === undefined) return undefined;
+  const isEqual = compileComparison(name, typed);
+  return operator === '!=' ? (instance) => !isEqual(instance) : isEqual;
+}
+
+/** A name that is no field is that of metadata. `meta.zone` names the metadata `zone`. */
+function compileComparison(name: string, typed: string): Test {
   const field = name.toLowerCase();
   const wanted = field === 'host' ? unquote(typed).toLowerCase() : unquote(typed);
   const read = FIELDS.get(field);

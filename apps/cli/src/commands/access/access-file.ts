@@ -19,10 +19,12 @@ import {
   isNamespace,
   isRuleUser,
   isServiceName,
+  isServicePattern,
   joinServiceName,
   type OidcIssuer,
   parseConfigRole,
   parseGrantRole,
+  parsePrefix,
   parseSeconds,
   parseUrl,
   ROOT,
@@ -96,7 +98,15 @@ export function listGranted(role: string, { calls }: AccessFile): Permission[] {
 
 function permitCall(called: string): Permission {
   const { ns, name } = splitServiceName(called);
-  return permit('read', servicesPrefix(ns, name === '*' ? '' : name));
+  return permit('read', servicesPrefix(ns, name));
+}
+
+/** An item of `keys` is a prefix with or without its star. */
+const toKeyPrefix = (text: string): string => parsePrefix(text) ?? text;
+
+function isKeyPrefix(text: string): boolean {
+  const prefix = toKeyPrefix(text);
+  return !prefix.includes('*') && !prefix.startsWith('/muster') && !'/muster'.startsWith(prefix);
 }
 
 /** Throws a `Failure`. */
@@ -178,13 +188,16 @@ class Reader {
       );
     const isCallable = (text: string) => {
       const called = splitServiceName(text);
-      return isNamespace(called.ns) && (called.name === '*' || isServiceName(called.name));
+      return isNamespace(called.ns) && isServicePattern(called.name);
     };
-    const calls = readTexts('calls', isCallable, 'names of services, as NAME, NAMESPACE/NAME or "*"');
+    const calls = readTexts(
+      'calls',
+      isCallable,
+      'names of services, as NAME, NAMESPACE/NAME or a prefix such as "payments-*"',
+    );
     this.calls[user] = calls.map((called) => (called.includes('/') ? called : `${ns}/${called}`)).sort();
-    const isOutside = (prefix: string) => !prefix.startsWith('/muster') && !'/muster'.startsWith(prefix);
     this.#expect(`${at}.checks`, typeof (fields.checks ?? false) === 'boolean', 'true or false');
-    const imported = readTexts('sync', (text) => text === '*' || isServiceName(text), 'services, or "*"');
+    const imported = readTexts('sync', isServicePattern, 'services, or prefixes such as "payments-*"');
     const lanes = readTexts('lanes', isLaneName, 'names of lanes');
     const configs = addLanes(
       this.#readConfigGrants(at, fields, ns),
@@ -199,10 +212,10 @@ class Reader {
       ...[undefined, ...lanes].map((lane) =>
         permit('readwrite', servicesPrefix(toLaneNamespace(ns, lane), name)),
       ),
-      ...readTexts('keys', isOutside, 'prefixes of keys outside /muster').map((prefix) =>
-        permit('readwrite', prefix),
+      ...readTexts('keys', isKeyPrefix, 'prefixes of keys outside /muster, with a star only at the end').map(
+        (text) => permit('readwrite', toKeyPrefix(text)),
       ),
-      ...imported.map((service) => permit('readwrite', servicesPrefix(ns, service === '*' ? '' : service))),
+      ...imported.map((service) => permit('readwrite', servicesPrefix(ns, service))),
       ...(fields.checks ? [CHECK_INDEX_PREFIX, CHECK_SECRETS_PREFIX] : []).map((prefix) =>
         permit('readwrite', `${prefix}${ns}/${name}/`),
       ),
@@ -216,6 +229,7 @@ class Reader {
       name !== '' && !isRuleUser(name) && !isGatewayUser(name),
       'the common name of a certificate',
     );
+    this.#expectExact(at, name);
     const grant = this.#readGrant(at, this.readFields(at, line, GRANT_FIELDS));
     this.#expect(at, Object.keys(grant).length > 0, ANY_GRANT);
     this.#expect(`${at}.role`, name !== ROOT || grant.role === 'admin', 'admin, which root always is');
@@ -240,6 +254,8 @@ class Reader {
       this.#readText(`${at}.${field}`, fields[field], 'an https URL', isSafe);
     const maxAgeSeconds = parseSeconds(String(maxAge)) ?? 0;
     this.#expect(`${at}.maxAge`, maxAgeSeconds > 0, 'a duration such as 12h');
+    for (const field of ['url', 'audience', 'jwksUrl', 'scopes'])
+      this.#expectExact(`${at}.${field}`, fields[field]);
     const rules = this.readList(`${at}.rules`, fields.rules).map((rule, i) =>
       this.#readRule(`${at}.rules[${i}]`, rule),
     );
@@ -268,6 +284,7 @@ class Reader {
     const grant = this.#readGrant(at, fields);
     const isEmpty = Object.keys(grant).length === 0;
     this.#expect(at, isEmpty !== (service === undefined), `either service, or ${ANY_GRANT}`);
+    for (const field of ['claim', 'value']) this.#expectExact(`${at}.${field}`, fields[field]);
     const match = {
       claim: this.#readText(`${at}.claim`, claim, 'the name of a claim, such as sub or groups'),
       value: this.#readText(`${at}.value`, typeof value === 'boolean' ? String(value) : value, 'a text'),
@@ -374,6 +391,12 @@ class Reader {
     const advice = typeof value === 'number' ? ': put it in quotes' : '';
     this.#expect(at, isText, `${expected}, got ${JSON.stringify(value) ?? 'nothing'}${advice}`);
     return isText ? value : '';
+  }
+
+  /** A star would pass for a prefix in a field that is compared exactly, and then match nothing. */
+  #expectExact(at: string, given: unknown): void {
+    const hasStar = [given].flat().some((text) => typeof text === 'string' && text.includes('*'));
+    this.#expect(at, !hasStar, `no star, because this field takes no prefix, got ${JSON.stringify(given)}`);
   }
 
   #expect(at: string, holds: boolean, expected: string): void {

@@ -135,6 +135,7 @@ export const SERVICE: Group = {
     verb({
       name: 'list',
       summary: 'Lists the services and how many instances they have',
+      usage: "['PREFIX*']",
       flags: LOOKUP_FLAGS,
       formats: FORMATS,
       run: async (call) => (await import('./service.ts')).serviceList(call),
@@ -192,8 +193,8 @@ export const SERVICE: Group = {
     }),
     verb({
       name: 'watch',
-      summary: 'Prints each change of the instances of a service',
-      usage: 'SERVICE',
+      summary: 'Prints each change of the instances of a service, or of all services with a prefix',
+      usage: "SERVICE|'PREFIX*'",
       flags: LOOKUP_FLAGS,
       formats: ['simple', 'json'],
       run: async (call) => (await import('./service.ts')).serviceWatch(call),

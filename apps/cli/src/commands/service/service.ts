@@ -3,16 +3,19 @@ import {
   DEFAULT_NAMESPACE,
   type Instance,
   type InstanceFilter,
+  isPrefixPattern,
   leaseIdFromHex,
+  parsePrefix,
   type Rules,
 } from '@muster/contract';
-import { getRules, listInstances, listServices } from '@muster/sdk/admin';
+import { type ApiRequest, getRules, listInstances, listServices } from '@muster/sdk/admin';
 import {
   checkValues,
   INSTANCE_FILTERS,
   isRunning,
   NAME_FIELDS,
   NO_PROBER_WARNING,
+  PATTERN_FIELDS,
   PROBER_ELECTION,
   pickServing,
   readVariables,
@@ -50,18 +53,26 @@ export const describeNamespace = (call: Call, lane?: string): string =>
 
 const readFilter = (call: Call): InstanceFilter => readFieldFlags(INSTANCE_FILTERS, call.flags);
 
-/** Reads the instances of all services. REST lists only one service at a time, so they come from a view's snapshot. */
+/** Reads the instances of the services of a pattern. They come from a view's snapshot, which may be of any size. */
 export async function readAllInstances(
   registry: RegistryClient,
+  pattern = '*',
   filter: InstanceFilter = {},
 ): Promise<readonly Instance[]> {
-  // A view would wait where this request fails with a reason, such as at etcd.
-  await registry.send(listServices());
-  const view = await registry.limit((signal) =>
-    registry.client.services.discover('*', { ...filter, signal }),
-  );
+  const view = await openView(registry, pattern, filter);
   await view.close();
   return view.all;
+}
+
+async function openView(registry: RegistryClient, pattern: string, filter: InstanceFilter) {
+  const prefix = parsePrefix(pattern);
+  const check: ApiRequest =
+    prefix === undefined
+      ? listInstances({ service: pattern }, filter)
+      : listServices({ prefix: prefix || undefined });
+  // A view would wait where this request fails with a reason, such as at etcd.
+  await registry.send(check);
+  return registry.limit((signal) => registry.client.services.discover(pattern, { ...filter, signal }));
 }
 
 /** Reads the instances of a service, and fails if there are none. */
@@ -88,11 +99,16 @@ export async function readRules(call: Call, registry: RegistryClient, service: s
   }
 }
 
+/** A shell replaces a bare star with the names of files. */
+const QUOTE_PREFIX = "a service, or a prefix in quotes, such as 'payments-*'";
+
 export const serviceList: Run<Flags> = async (call) => {
-  if (call.args.length > 0) throw badArgs('service list command accepts no arguments');
+  if (call.args.length > 1) throw badArgs(`service list command accepts one argument: ${QUOTE_PREFIX}`);
+  const [name = '*'] = call.args;
+  checkValues(PATTERN_FIELDS, { name });
   const filter = readFilter(call);
   const registry = await openRegistry(call);
-  const instances = await readAllInstances(registry, filter);
+  const instances = await readAllInstances(registry, name, filter);
   await call.printer.print(tabulateServices(instances));
   if (instances.some((instance) => instance.check)) await warnWithoutProber(call, registry);
 };
@@ -226,20 +242,23 @@ export function toJson(instance: Instance): GoValue {
 
 /** Prints the current instances as `added`, then each change. After an outage, the SDK's view reports the difference. */
 export const serviceWatch: Run<Flags> = async (call) => {
-  const service = readServiceName(call.args, 'watch');
+  const name = onlyArg(call.args, `service watch command needs one argument: ${QUOTE_PREFIX}`);
+  checkValues(PATTERN_FIELDS, { name });
   const filter = readFilter(call);
   const registry = await openRegistry(call);
-  // A view would wait where this request fails with a reason, such as at etcd.
-  await registry.send(listInstances({ service }, filter));
-  const view = await registry.limit((signal) =>
-    registry.client.services.discover(service, { ...filter, signal }),
-  );
+  const view = await openView(registry, name, filter);
+  const namesServices = isPrefixPattern(name);
   const print = (change: string, instance: Instance) =>
     void call.printer.print({
-      simple: () => [rowText([change, ...toCells(instance)])],
+      simple: () => [rowText([change, ...(namesServices ? [instance.service] : []), ...toCells(instance)])],
       json: () => ({ change, instance: toJson(instance) }),
     });
-  const head = ['CHANGE', ...COLUMNS, ...(view.all.some(({ check }) => check) ? ['CHECK'] : [])];
+  const head = [
+    'CHANGE',
+    ...(namesServices ? ['SERVICE'] : []),
+    ...COLUMNS,
+    ...(view.all.some(({ check }) => check) ? ['CHECK'] : []),
+  ];
   if (call.printer.format === 'simple') call.io.out(rowText(head));
   for (const instance of view.all) print('added', instance);
   view.on('change', ({ added, changed, removed }) => {

@@ -1,5 +1,5 @@
 /** Turns the callers and their traffic into a graph that is small enough to draw. */
-import type { Call } from '@muster/contract';
+import { type Call, isPrefixPattern } from '@muster/contract';
 import type { RatedRow } from '../services/trouble.ts';
 
 /** `program` is a caller that registers nothing, `unnamed` stands for all callers without a name, and `any` for `*`. */
@@ -26,7 +26,9 @@ const node = (kind: Node['kind'], name: string): Node => ({ id: `${kind} ${name}
 function toEdge({ from: service, program, to: called, clients }: Call): Edge {
   const caller = program === undefined ? node('unnamed', 'Unknown clients') : node('program', program);
   const from = service === undefined ? caller : node('service', service);
-  const to = called === '*' ? node('any', 'Any service') : node('service', called);
+  const to = isPrefixPattern(called)
+    ? node('any', called === '*' ? 'Any service' : called)
+    : node('service', called);
   return { id: `${to.id} ${from.id}`, from, to, clients };
 }
 

@@ -1,5 +1,5 @@
 /** Shows who calls a service, and whether they have seen a drain. */
-import type { Call, Instance, Observer, ObserverList } from '@muster/contract';
+import { type Call, type Instance, matchesPattern, type Observer, type ObserverList } from '@muster/contract';
 import { explainStillCalled } from '@muster/services';
 import { useState } from 'preact/hooks';
 import { Badge, type Tone } from '../../ui/badge.tsx';
@@ -65,7 +65,7 @@ export function Callers({
             label="Callers by service"
             columns={COLUMNS}
             rows={groupCallers(
-              calls.filter(({ to }) => to === service || to === '*'),
+              calls.filter(({ to }) => matchesPattern(to, service)),
               traffic,
             )}
             getKey={({ name, isService }) => `${isService} ${name}`}

@@ -1,5 +1,11 @@
 /** Gathers what `classifyService` needs, and orders the services by their states. */
-import type { Call, RegistryEvent, ServiceSummary, TrafficRow } from '@muster/contract';
+import {
+  type Call,
+  isPrefixPattern,
+  type RegistryEvent,
+  type ServiceSummary,
+  type TrafficRow,
+} from '@muster/contract';
 import { type Condition, classifyService, findCrash, findOutageStart, needsEvents } from '@muster/services';
 import { SEVERITY, summarizeService } from './condition.ts';
 
@@ -21,9 +27,9 @@ export function assessServices(services: readonly ServiceSummary[], reports: Rep
   const { rows, isComplete, histories } = reports;
   const traffics = new Map(rows.map((row) => [row.service, row]));
   const calls = Map.groupBy(reports.calls, ({ to }) => to);
-  const listed = new Set(['*', ...services.map(({ name }) => name)]);
+  const listed = new Set(services.map(({ name }) => name));
   const gone = [...new Set([...calls.keys(), ...rows.flatMap((row) => (row.errors ? row.service : []))])]
-    .filter((name) => !listed.has(name))
+    .filter((name) => !listed.has(name) && !isPrefixPattern(name))
     .sort()
     .map((name) => summarizeService(name, []));
   const assessed = [...gone, ...services].map((service) => {

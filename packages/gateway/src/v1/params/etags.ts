@@ -9,6 +9,9 @@ export function keyEtag(epoch: string, modRevision: number): string {
   return `"${modRevision}-${epoch}"`;
 }
 
+/** The ETag of a key that does not exist. No precondition of a write matches it. */
+export const absenceEtag = (epoch: string): string => `"absent-${epoch}"`;
+
 /** The JSON representation has its own ETag, so that caches do not confuse it with the raw value. */
 export function jsonEtag(etag: string): string {
   return etag.replace(/"$/, '-json"');

@@ -6,7 +6,7 @@ import { ManualClock } from '@muster/base/testing';
 import { collectGarbage } from '../../../../../test/support/garbage.ts';
 import { until } from '../../../../../test/support/until.ts';
 import { startServer } from '../../../test/gateway-harness.ts';
-import { json, testV1 } from '../../../test/v1-harness.ts';
+import { json, putJson, testV1 } from '../../../test/v1-harness.ts';
 
 const put = (ask: ReturnType<typeof testV1>['ask'], key: string, body = 'v') =>
   ask(`/v1/kv/${key}`, { method: 'PUT', body });
@@ -97,6 +97,41 @@ test('?wait alone waits from now on, for a change or for a key to appear', async
     [304, 404],
   );
 });
+
+for (const [path, goneStatus] of [
+  ['/v1/kv/k', 404],
+  ['/v1/kv?key=k', 404],
+  ['/v1/entry?key=k', 404],
+  ['/v1/kv?prefix=k', 200],
+  ['/v1/kv?prefix=k&countOnly=true', 200],
+  ['/v1/kv?prefix=k&delimiter=/', 200],
+  ['/v1/services', 200],
+  ['/v1/services?prefix=pay', 200],
+  ['/v1/services/payments/instances', 200],
+  ['/v1/instances?service=pay*', 200],
+] as const)
+  test(`a loop that polls ${path} with its last ETag waits after a deletion too`, async () => {
+    const { clock, ask, v1 } = held();
+    const instance = '/v1/services/payments/instances/a';
+    const create = () => Promise.all([put(ask, 'k'), ask(instance, putJson({ permanent: true }))]);
+    const remove = () => Promise.all(['/v1/kv/k', instance].map((own) => ask(own, { method: 'DELETE' })));
+    let etag = '"none"';
+    const poll = async (meanwhile?: () => unknown) => {
+      const waiting = ask(path, { headers: { 'if-none-match': etag, prefer: 'wait=30' } });
+      await settle(clock);
+      assert.equal(v1.stats().streams, meanwhile ? 1 : 0);
+      await meanwhile?.();
+      await settle(clock);
+      const { status, headers } = await waiting;
+      etag = headers.get('etag') as string;
+      return status;
+    };
+    await create();
+    assert.equal(await poll(), 200);
+    assert.equal(await poll(remove), goneStatus);
+    assert.equal(await poll(() => clock.advance(32_000)), 304);
+    assert.equal(await poll(create), 200);
+  });
 
 test('a held read does not keep the value that it has seen', async (t) => {
   const { clock, ask, api, v1 } = held();

@@ -13,8 +13,9 @@ import type { KeySpan } from '../params/keys.ts';
 /** The result of one read, from which a response can be built. */
 export type ReadResult = {
   readonly header: ResponseHeader;
-  /** Absent if the key does not exist. */
-  readonly etag?: string;
+  readonly etag: string;
+  /** The key does not exist. Its absence has an ETag too, with which a client waits for the key to be written. */
+  readonly isMissing?: true;
   respond(): Reply | Promise<Reply>;
 };
 
@@ -42,16 +43,20 @@ export async function respondConditionally(context: V1Context, request: Conditio
   if (since && !(await isOfStore(context, since, first.header, request.getSpan().key, call)))
     throw foreignCursor(since, context.getEpoch(first.header));
   if (since || (!ifNoneMatch && request.fromNow)) return waitForChange(context, request, withoutBody(first));
-  if (!ifNoneMatch || matchesNone(ifNoneMatch, first.etag)) return first.respond();
-  if (request.waitMs === undefined) return notModified(context, first);
+  if (!ifNoneMatch || isNews(ifNoneMatch, first)) return first.respond();
+  if (request.waitMs === undefined) return first.isMissing ? first.respond() : notModified(context, first);
   return waitForChange(context, request, withoutBody(first), ifNoneMatch);
 }
+
+/** `*` stands for any key that exists. */
+const isNews = (known: EtagList, { etag, isMissing }: ReadResult): boolean =>
+  known === '*' ? isMissing === true : matchesNone(known, etag);
 
 /** What a long poll keeps while it waits. Thousands of them must not each hold a copy of a large value. */
 type ReadSummary = Pick<ReadResult, 'header' | 'etag'> & { readonly respondMissing?: ReadResult['respond'] };
 
-function withoutBody({ header, etag, respond }: ReadResult): ReadSummary {
-  return etag === undefined ? { header, respondMissing: respond } : { header, etag };
+function withoutBody({ header, etag, isMissing, respond }: ReadResult): ReadSummary {
+  return isMissing ? { header, etag, respondMissing: respond } : { header, etag };
 }
 
 /** A change to a state that has one of the `known` ETags does not count. */
@@ -73,7 +78,7 @@ async function waitForChange(
     const result = await yieldAndRead(context, request);
     const mayDiffer = isSure || result.etag !== last.etag;
     last = withoutBody(result);
-    return mayDiffer && matchesNone(known, result.etag) ? result.respond() : undefined;
+    return mayDiffer && isNews(known, result) ? result.respond() : undefined;
   };
   const nextChange = () => {
     // What the last read has read is not kept.
@@ -90,7 +95,7 @@ async function waitForChange(
       // The history may hold a change, so 304 could be wrong. The current state is always right.
       return await (await yieldAndRead(context, request)).respond();
     }
-    if (last.respondMissing) return last.respondMissing();
+    if (last.respondMissing && !request.ifNoneMatch) return last.respondMissing();
     return notModified(context, last, Math.round(waitMs / 1000));
   } catch (error) {
     const code = error instanceof KvError ? error.code : undefined;
@@ -120,8 +125,8 @@ function notModified(context: V1Context, result: ReadSummary, waitedSeconds?: nu
     'x-store-epoch': context.getEpoch(result.header),
     'x-store-cursor': formatCursor(context.getEpoch(result.header), getRevision(result.header)),
     vary: 'Accept',
+    etag: result.etag,
   });
-  if (result.etag !== undefined) headers.set('etag', result.etag);
   if (waitedSeconds !== undefined) headers.set('preference-applied', `wait=${waitedSeconds}`);
   return emptyReply(304, headers);
 }

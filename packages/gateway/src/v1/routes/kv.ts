@@ -18,7 +18,7 @@ import { jsonErrorSteps } from '../json/json-check.ts';
 import { detectContentType, keyName, toEntry } from '../json/kv-entries.ts';
 import { mediaType } from '../openapi/validate.ts';
 import { requireAllowedParams, requireValues } from '../params/allowed-params.ts';
-import { jsonEtag, keyEtag, matchRevisions, namesStore, parsePrefer } from '../params/etags.ts';
+import { absenceEtag, jsonEtag, keyEtag, matchRevisions, namesStore, parsePrefer } from '../params/etags.ts';
 import { namedLease, requireKeySize, requireQueryKey, valueBytes } from '../params/keys.ts';
 import { json, preconditionFailed, storeHeaders } from '../responses/json-response.ts';
 import { type ReadResult, respondConditionally } from '../responses/long-poll.ts';
@@ -56,7 +56,15 @@ function readKey(context: V1Context, request: KeyRequest, key: Uint8Array, asJso
       context.api.range({ key, revision, serializable }, call),
     );
     const kv = kvs[0];
-    if (!kv) return { header, respond: () => respondNotFound(context, request, header) };
+    if (!kv) {
+      const etag = absenceEtag(context.getEpoch(header));
+      return {
+        header,
+        etag,
+        isMissing: true,
+        respond: () => respondNotFound(context, request, header, etag),
+      };
+    }
     const etag = keyEtag(context.getEpoch(header), kv.modRevision);
     const respond = () =>
       context.decoding(kv, request.call, () => respondWithKey(context, request, header, kv, asJson));
@@ -315,9 +323,14 @@ function notFound(revision: number): KvError {
   return new KvError('KEY_NOT_FOUND', { detail: 'there is no such key', extra: { revision } });
 }
 
-function respondNotFound(context: V1Context, request: KeyRequest, header: ResponseHeader): Reply {
+function respondNotFound(
+  context: V1Context,
+  request: KeyRequest,
+  header: ResponseHeader,
+  etag: string,
+): Reply {
   const reply = problemResponse(notFound(getRevision(header)), about(request.hono));
-  setHeaders(reply.headers, storeHeaders(context, header).fields);
+  setHeaders(reply.headers, storeHeaders(context, header).set('etag', etag).fields);
   return reply;
 }
 

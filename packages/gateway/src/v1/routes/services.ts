@@ -1,4 +1,5 @@
 /** `/v1/services`: discovery and registration. */
+
 import { setMember } from '@muster/base';
 import {
   type Heartbeat,
@@ -25,6 +26,7 @@ import {
 import { badRequest } from '../../http/problem-details.ts';
 import { emptyReply, headerMap, type Reply, type ReplyHeaders } from '../../http/reply.ts';
 import { getRevision, type V1Context } from '../context/context.ts';
+import { requireAllowedParams } from '../params/allowed-params.ts';
 import { formatCursor } from '../params/cursors.ts';
 import { keyEtag, matchesNone, parseEtags } from '../params/etags.ts';
 import { json, storeHeaders } from '../responses/json-response.ts';
@@ -42,11 +44,17 @@ export const SERVICE_HANDLERS = {
 
   listServices(context, request) {
     const { ns, serializable } = request;
-    return respondWithListing(context, request, { ns, service: '*', serializable });
+    const query = { ns, service: `${request.query.prefix ?? ''}*`, serializable };
+    return respondWithListing(context, request, query, 'services');
   },
 
   listInstances(context, request) {
-    return respondWithListing(context, request, parseInstanceQuery(request, request.query.limit));
+    return respondWithListing(
+      context,
+      request,
+      parseInstanceQuery(request, request.query.limit),
+      'instances',
+    );
   },
 
   async getInstance(context, request) {
@@ -93,8 +101,15 @@ export const SERVICE_HANDLERS = {
 
   async findInstances(context, request) {
     const { ns, serializable, call } = request;
-    const { url: urls, q } = request.query;
-    if ((urls === undefined) === (q === undefined)) throw badRequest('query: either url or q expected');
+    const { service, url: urls, q, limit } = request.query;
+    if ([service, urls, q].filter((given) => given !== undefined).length !== 1)
+      throw badRequest('query: either service, url or q expected');
+    if (service !== undefined) {
+      const query = { ns, service, serializable, filter: parseFilter(request.query), limit };
+      return respondWithListing(context, request, query, 'instances');
+    }
+
+    requireAllowedParams(request.query, 'url or q', ['url', 'q', 'ns', 'consistency']);
     const addresses = (urls ?? []).map((url) => {
       const address = socketAddress(url);
       if (address === undefined) throw badRequest('query /url: a URL such as http://10.0.0.7:8080 expected');
@@ -174,16 +189,17 @@ function parseInstanceQuery(request: V1Request<'listInstances'> | V1Request<'pic
   return { ns, service: request.path('name'), serializable, filter: parseFilter(request.query), limit };
 }
 
-/** Lists the instances of a service, or the services if `service` is `*`. */
+/** Lists the services that the query selects, or their instances. */
 function respondWithListing(
   context: V1Context,
-  request: V1Request<'listServices'> | V1Request<'listInstances'>,
+  request: V1Request<'listServices'> | V1Request<'listInstances'> | V1Request<'findInstances'>,
   query: InstanceQuery,
+  items: 'services' | 'instances',
 ): Promise<Reply> {
   const { registry } = context;
   const { ns, service } = query;
   const read = async (): Promise<ReadResult> => {
-    const { header, listing, digest } = await (service === '*'
+    const { header, listing, digest } = await (items === 'services'
       ? registry.listServices(query, request.call)
       : registry.listInstances(query, request.call));
     const epoch = context.getEpoch(header);
@@ -192,7 +208,9 @@ function respondWithListing(
       const revision = getRevision(header);
       const cursor = formatCursor(epoch, revision);
       const body: ServiceList | InstanceList =
-        service === '*' ? { revision, cursor, services: [] } : { service, revision, cursor, instances: [] };
+        items === 'services'
+          ? { revision, cursor, services: [] }
+          : { service, revision, cursor, instances: [] };
       const headers = storeHeaders(context, header).set('etag', etag);
       return listingJson(context, request.hono, body, listing, headers);
     };
@@ -201,7 +219,7 @@ function respondWithListing(
   const getSpan = () => registry.select({ ns, name: service }).span;
   // The list of services has no addresses to call.
   const onWait =
-    service === '*'
+    items === 'services'
       ? undefined
       : () => registry.observers.addLongPoll({ ns, name: service, token: request.call.token });
   return respondConditionally(context, { getSpan, read, onWait, ...parseLongPoll(request) });

@@ -26,8 +26,8 @@ type StreamRequest = FeedOptions & {
   readonly format: StreamFormat;
   readonly selection: StreamSelection;
   readonly epoch: string;
-  /** The services that the client calls, whose rules and lanes it gets too. */
-  readonly called?: { readonly ns: string; readonly name: string } | undefined;
+  /** The services that the client follows, whose rules it gets too. With `calls` it also gets their lanes. */
+  readonly services?: { readonly ns: string; readonly name: string; readonly calls: boolean } | undefined;
   /** Aborts the response and drops its buffered data. */
   readonly cut: () => void;
   readonly onClosed: () => void;
@@ -79,8 +79,8 @@ export class HttpWatch implements FeedSink {
       request.cut();
     });
     this.#release = context.takeStream(request.call);
-    const { called } = request;
-    this.#routing = called && new RoutingFeed(context.registry.routing, { ...called, calls: true }, this);
+    const { services } = request;
+    this.#routing = services && new RoutingFeed(context.registry.routing, services, this);
     this.feed = this.#openFeed(cluster);
   }
 

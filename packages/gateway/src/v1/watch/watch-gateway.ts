@@ -94,8 +94,10 @@ export class WatchGateway {
       call,
       clientId: clientIdIn(request.hono),
       snapshotPages: new Limiter(LIMITS.snapshotPages),
-      called:
-        query.calls && query.service !== undefined ? { ns: request.ns, name: query.service } : undefined,
+      services:
+        query.service === undefined
+          ? undefined
+          : { ns: request.ns, name: query.service, calls: query.calls === true },
       cut: () => abortResponseIn(request.hono),
       onClosed: () => this.#remove(stream),
     });

@@ -3,7 +3,7 @@ import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { sleep } from '@muster/base';
-import { DEFAULT_NAMESPACE, type Routing } from '@muster/contract';
+import { DEFAULT_NAMESPACE, matchesPattern, type Routing } from '@muster/contract';
 import { INSTANCE_FILTERS, type Instance, parseRules } from '@muster/services';
 import type { ConfigValue } from '../../config/config-feed.ts';
 import { MusterError } from '../../core/errors.ts';
@@ -75,7 +75,7 @@ export class CacheFile {
     // Which names share the view of all services depends on the order of the first calls.
     const all = find(this.#toKey('*', filter));
     if (!all || !('instances' in all)) return undefined;
-    const instances = all.instances.filter(({ service }) => service === name);
+    const instances = all.instances.filter(({ service }) => matchesPattern(name, service));
     return instances.length > 0 ? { ...all, instances } : undefined;
   }
 

@@ -3,13 +3,8 @@ import { getLeaseMs, instanceIdentity, type RetainingSource } from '@muster/serv
 import { type MusterError, toMusterError } from '../../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../../core/events.ts';
 import { CACHE_FALLBACK_MS, VIEW_RETRY_MS } from '../../core/limits.ts';
-import {
-  type Diff,
-  type DiscoverOptions,
-  type Instance,
-  listToCall,
-  type Stale,
-} from '../../services/service-view.ts';
+import { listToCall } from '../../services/list-to-call.ts';
+import type { Diff, DiscoverOptions, Instance, Stale } from '../../services/service-view.ts';
 import type { Endpoints } from '../../transport/endpoints.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import type { CacheFile, Origin, Saved, SavedInstance } from './cache-file.ts';
@@ -113,9 +108,9 @@ type ViewState = Omit<View, 'on' | 'close' | 'routingChanged'>;
 function toViewState(saved: Saved, filter: DiscoverOptions, path: string): ViewState {
   // The saved suspects must confirm again, so they are not listed as if they were registered.
   const all = saved.instances.filter(({ suspect }) => !suspect);
-  const instances = listToCall(all, filter);
   const stale = { since: new Date(saved.savedAt), cause: `the instances are those saved in ${path}` };
   const routing = new Map(saved.routing?.map((serviceRouting) => [serviceRouting.service, serviceRouting]));
+  const instances = listToCall(all, filter, routing);
   return { all, instances, routing, stale, revision: saved.revision, epoch: saved.epoch };
 }
 
@@ -222,12 +217,14 @@ class CachedView implements View {
       instance,
       reason,
     }));
+    const isRerouted =
+      this.instances.map(instanceIdentity).join() !== live.instances.map(instanceIdentity).join();
     this.#shown = this.#live = live;
     live.on('change', (diff) => this.#changes.emit(diff));
     live.on('stale', (stale) => this.#staleness.emit(stale));
     live.routingChanged.add(() => this.routingChanged.emit());
     this.routingChanged.emit();
-    if (added.length + changed.length + removed.length > 0)
+    if (isRerouted || added.length + changed.length + removed.length > 0)
       this.#changes.emit({ added, changed, removed, revision: live.revision });
     this.#staleness.emit(live.stale);
   }

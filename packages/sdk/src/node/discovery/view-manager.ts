@@ -5,13 +5,13 @@ import {
   ServicePool,
   type ServicePoolOptions,
 } from '@muster/calls';
-import { DEFAULT_NAMESPACE, type Routing } from '@muster/contract';
+import { DEFAULT_NAMESPACE, isPrefixPattern, type Routing } from '@muster/contract';
 import { confirm, createTcpProbe } from '@muster/probes';
 import {
   checkValues,
   INSTANCE_FILTERS,
   instanceMatcher,
-  NAME_FIELDS,
+  PATTERN_FIELDS,
   RetainingSource,
   type Source,
   servicesPrefix,
@@ -87,7 +87,7 @@ export class ViewManager {
 
   /** Resolves when the instances are known. Closing the pool closes the view. */
   async open(name: string, how: DiscoverOptions) {
-    validate(() => checkValues({ ...INSTANCE_FILTERS, ...(name !== '*' && NAME_FIELDS) }, { ...how, name }));
+    validate(() => checkValues({ ...INSTANCE_FILTERS, ...PATTERN_FIELDS }, { ...how, name }));
     const view = await this.#discover(name, how);
     const { signal: _, calls: isCalled, ...filter } = how;
     const saved = await this.#options.cache?.load(name, filter);
@@ -97,7 +97,7 @@ export class ViewManager {
       name,
       view,
       view,
-      isCalled === true && name !== '*',
+      isCalled === true && !isPrefixPattern(name),
       unfiltered,
     );
     followRouting(pool, name, view, filter);
