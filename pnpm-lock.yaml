@@ -100,7 +100,7 @@ importers:
         version: link:../../packages/sign-in
       '@preact/signals':
         specifier: ^2.12.0
-        version: 2.12.0(preact@11.3.0)
+        version: 2.12.0(preact@11.3.1)
       d3-selection:
         specifier: ^3.0.1
         version: 3.0.1
@@ -111,8 +111,8 @@ importers:
         specifier: ^10.0.1
         version: 10.0.1
       preact:
-        specifier: ^11.3.0
-        version: 11.3.0
+        specifier: ^11.3.1
+        version: 11.3.1
       uplot:
         specifier: ^1.6.32
         version: 1.6.32
@@ -194,8 +194,8 @@ importers:
   apps/musterd:
     dependencies:
       '@hono/node-server':
-        specifier: ^2.2.0
-        version: 2.2.0(hono@5.0.9)
+        specifier: ^2.2.1
+        version: 2.2.1(hono@5.0.10)
       '@muster/base':
         specifier: workspace:*
         version: link:../../packages/base
@@ -251,8 +251,8 @@ importers:
         specifier: ^1.1.1
         version: 1.1.1
       undici:
-        specifier: ^7.30.5
-        version: 7.30.5
+        specifier: ^8.14.1
+        version: 8.14.1
     devDependencies:
       '@types/node':
         specifier: ^26.6.13
@@ -414,8 +414,8 @@ importers:
         specifier: workspace:*
         version: link:../services
       undici:
-        specifier: ^7.30.5
-        version: 7.30.5
+        specifier: ^8.14.1
+        version: 8.14.1
 
   packages/configs:
     dependencies:
@@ -612,8 +612,8 @@ importers:
   packages/gateway:
     dependencies:
       '@hono/node-server':
-        specifier: ^2.2.0
-        version: 2.2.0(hono@5.0.9)
+        specifier: ^2.2.1
+        version: 2.2.1(hono@5.0.10)
       '@muster/adapters':
         specifier: workspace:*
         version: link:../adapters
@@ -651,8 +651,8 @@ importers:
         specifier: ^8.21.0
         version: 8.21.0
       hono:
-        specifier: ^5.0.9
-        version: 5.0.9
+        specifier: ^5.0.10
+        version: 5.0.10
       ioredis:
         specifier: ^6.2.0
         version: 6.2.0
@@ -809,8 +809,8 @@ importers:
         specifier: workspace:*
         version: link:../services
       undici:
-        specifier: ^7.30.5
-        version: 7.30.5
+        specifier: ^8.14.1
+        version: 8.14.1
 
   packages/raft:
     dependencies:
@@ -876,8 +876,8 @@ importers:
         specifier: workspace:*
         version: link:../services
       undici:
-        specifier: ^7.30.5
-        version: 7.30.5
+        specifier: ^8.14.1
+        version: 8.14.1
     devDependencies:
       '@opentelemetry/api':
         specifier: ^1.10.0
@@ -1013,8 +1013,8 @@ importers:
         specifier: ^1.66.1
         version: 1.66.1
       undici:
-        specifier: ^7.30.5
-        version: 7.30.5
+        specifier: ^8.14.1
+        version: 8.14.1
       ws:
         specifier: ^8.23.4
         version: 8.23.4
@@ -1035,8 +1035,8 @@ importers:
         specifier: ^0.8.1
         version: 0.8.1
       '@hono/node-server':
-        specifier: ^2.2.0
-        version: 2.2.0(hono@5.0.9)
+        specifier: ^2.2.1
+        version: 2.2.1(hono@5.0.10)
       '@peculiar/asn1-schema':
         specifier: ^3.3.1
         version: 3.3.1(asn1js@4.1.0)
@@ -1098,8 +1098,8 @@ importers:
         specifier: ^2.1.0
         version: 2.1.0
       hono:
-        specifier: ^5.0.9
-        version: 5.0.9
+        specifier: ^5.0.10
+        version: 5.0.10
       istanbul-lib-coverage:
         specifier: ^3.2.2
         version: 3.2.2
@@ -1113,8 +1113,8 @@ importers:
         specifier: ^6.3.3
         version: 6.3.3
       oidc-provider:
-        specifier: ^9.17.0
-        version: 9.17.0
+        specifier: ^9.18.0
+        version: 9.18.0
       rolldown:
         specifier: ^1.6.0
         version: 1.6.0
@@ -1340,8 +1340,8 @@ packages:
   '@harperfast/extended-iterable@1.0.7':
     resolution: {integrity: sha512-e2q9txmNwrRWx1Ftatl5HJrayT/EmMISTHVN2kYnNjvc3Yg8ckl+bW5Y5gKTUGTmL6lzVQ2z/jKwXB0E2ZYNnw==}
 
-  '@hono/node-server@2.2.0':
-    resolution: {integrity: sha512-eRiJ2DMgLE5RPSUmU/MApJpXf5TqK3RnGdqXldPExzX/90FdXN4o92r4TDSXowMSEJ6HSNJB6XfBiuiGsqdP4g==}
+  '@hono/node-server@2.2.1':
+    resolution: {integrity: sha512-+QkkvjjC2x+i3WZ6dVjnb39ahAq4ouV4wzd+SDvjqpI4myAyegObZr/WOIjKdNsJHFcYhBZ3vE29DrlsABDF8Q==}
     engines: {node: '>=22.12.0'}
     peerDependencies:
       hono: ^4 || ^5.0.0-0
@@ -2439,8 +2439,8 @@ packages:
   highlight.js@10.7.3:
     resolution: {integrity: sha512-tzcUFauisWKNHaRkN4Wjl/ZA07gENAjFl3J/c480dprkGTg5EQstgaNFqBfUqCq54kZRIEcreTsAgF/m2quD7A==}
 
-  hono@5.0.9:
-    resolution: {integrity: sha512-J7sonTp50wpQTaiq7zAhKtBbkGMEdZ6/krYQVXItTSCd/DOg9sV9XbLakgJU7PBYatNLeiRpmtrKUzHs0PUejg==}
+  hono@5.0.10:
+    resolution: {integrity: sha512-OH31GpzzgCwmOhDeKvGfl32/CSjhB9KfvDuBvw3uruuLIWWwPjlTCiiflUaKzp2ejLBwGfv5uyRE/ZtJSMVfRw==}
     engines: {node: '>=22.12.0'}
 
   hookable@6.1.2:
@@ -2771,8 +2771,8 @@ packages:
     resolution: {integrity: sha512-5vvB5+W7ePv+p3uqxi+RcW1XAzLW0/hxt3/4X4Lc4qHudzOhmBiBwOY6DRob4WnanAEGvNcLjF+KNOufrUoEQw==}
     engines: {node: '>=12.20.0'}
 
-  oidc-provider@9.17.0:
-    resolution: {integrity: sha512-m1ZIj9A0tNpYiTl4N7WxHPl/dUN0s8mp5q/wBeBVNd2lDZaQFDHhMSAyqK5J7FkvJk+6dPyRp8wdycEChWRZFQ==}
+  oidc-provider@9.18.0:
+    resolution: {integrity: sha512-3q363kcc3LYxSkMf32RLRotW3Nadmmeg4MFyNvHSVwiXkMDLSvfxp2UNwSiWTV4XF3fWRZpqC6Vqw0YXnr2y5Q==}
 
   on-exit-leak-free@2.1.2:
     resolution: {integrity: sha512-0eJJY6hXLGf1udHwfNftBqH+g73EU4B504nZeKpz1sYRKafAghwxEJunB2O7rDZkL4PGfsMVnTXZ2EjibbqcsA==}
@@ -2854,8 +2854,8 @@ packages:
     resolution: {integrity: sha512-xtTdWMq3idgw8JrA8BxOhKgOaF+KNN+1AU8lllOL9IitCaFOmlvTNB1UEqiFQVIUU9jZy6M5A75YDrA3HpOIyg==}
     engines: {node: ^10 || ^12 || >=14}
 
-  preact@11.3.0:
-    resolution: {integrity: sha512-wVrk8JgYg6prRFvdGssPI+ZDFNKc5sAlihtovQ/9ZiLYgqctQMGCzlXuPUeYuAO7WwjTPLhvsrD+xMrHZqdKfg==}
+  preact@11.3.1:
+    resolution: {integrity: sha512-LYBONQanuHO4xFk76Si0SwcLI4myGBcRo9pO/DVT3j9OBUQw/JfYgR5rLoAIQYF+oREtJtKHFMiGCPQid9mZFg==}
     peerDependencies:
       preact-render-to-string: '>=6.7.0'
     peerDependenciesMeta:
@@ -3219,9 +3219,9 @@ packages:
   undici-types@8.9.0:
     resolution: {integrity: sha512-KTDyRTYX8sWmKXAikPHHSyc63CRPETMctyjKFupcC6OBLXT3xsN0e9aF7m+mIXutFWpUXuedtowG7iLOzp0kQg==}
 
-  undici@7.30.5:
-    resolution: {integrity: sha512-i3Q7zyqV+qOwVSWUtILr0mXTQt0oUevFobbyCKiQ2MZKgYufbel4+RtdTcfvFt89g0kIaLkTzuYsNZNrUNnwHA==}
-    engines: {node: '>=20.18.1'}
+  undici@8.14.1:
+    resolution: {integrity: sha512-mZ8eZekRw1Cv94xAigmXNwZJqvLz8VSt4w61TYkf61twqjTMog818vNzOIbnnuUeyWE5VrKQHG3607WVwRHEGQ==}
+    engines: {node: '>=22.19.0'}
 
   unicode-emoji-modifier-base@1.0.0:
     resolution: {integrity: sha512-yLSH4py7oFH3oG/9K+XWrz1pSi3dfUrWEnInbxMfArOfc1+33BlGPQtLsOYwvdMy11AwUBetYuaRxSPqgkq+8g==}
@@ -3550,9 +3550,9 @@ snapshots:
 
   '@harperfast/extended-iterable@1.0.7': {}
 
-  '@hono/node-server@2.2.0(hono@5.0.9)':
+  '@hono/node-server@2.2.1(hono@5.0.10)':
     dependencies:
-      hono: 5.0.9
+      hono: 5.0.10
 
   '@ioredis/as-callback@3.0.0': {}
 
@@ -3738,10 +3738,10 @@ snapshots:
 
   '@preact/signals-core@1.15.0': {}
 
-  '@preact/signals@2.12.0(preact@11.3.0)':
+  '@preact/signals@2.12.0(preact@11.3.1)':
     dependencies:
       '@preact/signals-core': 1.15.0
-      preact: 11.3.0
+      preact: 11.3.1
 
   '@protobufjs/aspromise@1.1.2': {}
 
@@ -4523,7 +4523,7 @@ snapshots:
 
   highlight.js@10.7.3: {}
 
-  hono@5.0.9: {}
+  hono@5.0.10: {}
 
   hookable@6.1.2: {}
 
@@ -4843,7 +4843,7 @@ snapshots:
 
   obug@3.0.0: {}
 
-  oidc-provider@9.17.0:
+  oidc-provider@9.18.0:
     dependencies:
       debug: 4.4.3(supports-color@10.2.2)
       jose: 6.3.3
@@ -4933,7 +4933,7 @@ snapshots:
       picocolors: 1.1.1
       source-map-js: 1.3.0
 
-  preact@11.3.0: {}
+  preact@11.3.1: {}
 
   process-warning@5.1.1: {}
 
@@ -5294,7 +5294,7 @@ snapshots:
 
   undici-types@8.9.0: {}
 
-  undici@7.30.5: {}
+  undici@8.14.1: {}
 
   unicode-emoji-modifier-base@1.0.0: {}
 

@@ -30,7 +30,7 @@ export class KubeApiServer {
   readonly #program: string;
   #store: MusterCluster;
   readonly #folder = temporaryDirectory('kubernetes');
-  readonly #agent = new Agent({ connect: { ca: readFileSync(this.authority.cert) } });
+  readonly #agent = new Agent({ allowH2: false, connect: { ca: readFileSync(this.authority.cert) } });
   /** The files of the published keys. The first one signs. */
   #keys: readonly string[] = [];
   #keyCount = 0;

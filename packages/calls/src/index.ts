@@ -26,7 +26,7 @@ export type { Route } from './route/route.ts';
 export type { Session } from './route/session.ts';
 export { formatList, ServicePool, type ServicePoolOptions } from './service-pool.ts';
 export { logsInConnection } from './transport/connection-login.ts';
-export type { LegacyHandler } from './transport/handler.ts';
+export { type CallHandler, RequestController } from './transport/handler.ts';
 export {
   copyHeaders,
   HOST_PARAMETER,

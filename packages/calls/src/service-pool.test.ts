@@ -175,13 +175,13 @@ test('the span and the meter agree on whether an abort is a timeout', async (t) 
   meter.take();
   for (const [status, waitMs] of Object.entries({ cancelled: 10, timeout: 1000 })) {
     const ended = Promise.withResolvers();
-    const onConnect = (abort: () => void) => {
+    const onRequestStart = (controller: { abort(reason: Error): void }) => {
       onHang = () => {
         nowMs += waitMs;
-        abort();
+        controller.abort(new Error('aborted'));
       };
     };
-    const call = new DispatcherCall({ method: 'GET', path: '/?hang' }, { onConnect, onError() {} });
+    const call = new DispatcherCall({ method: 'GET', path: '/?hang' }, { onRequestStart });
     call.span = {
       headers: {},
       tried() {},

@@ -322,7 +322,7 @@ export class ServiceProxy {
     const options = buildCallOptions(exchange, target, service);
 
     const forwarder = new Forwarder(exchange, service, this.#transfers);
-    const call = new DispatcherCall(options, forwarder as never);
+    const call = new DispatcherCall(options, forwarder);
     forwarder.call = call;
     call.caller = listener.caller;
     this.#calls.start(service, call);

@@ -6,7 +6,6 @@ import {
   dispatchOverTcp,
   dispatchWithNode,
   INSTANCE_IDLE_MS,
-  type LegacyHandler,
   needsNode,
 } from '@muster/calls';
 import { Agent, type Dispatcher } from 'undici/index.js';
@@ -15,7 +14,7 @@ import { findEarlierProxy } from './variables.ts';
 type RequestOptions = CallOptions & { headers: string[] };
 
 export class Relay {
-  readonly #agent = new Agent({ keepAliveTimeout: INSTANCE_IDLE_MS });
+  readonly #agent = new Agent({ keepAliveTimeout: INSTANCE_IDLE_MS, allowH2: false });
   readonly #env: NodeJS.ProcessEnv;
   readonly #isOwnUrl: (url: URL) => boolean;
 
@@ -29,8 +28,7 @@ export class Relay {
   }
 
   /** Sends a request to the origin of `url`, or opens a connection to that origin for a CONNECT. */
-  dispatch(url: URL, options: RequestOptions, legacyHandler: LegacyHandler): void {
-    const handler = legacyHandler as Dispatcher.DispatchHandler;
+  dispatch(url: URL, options: RequestOptions, handler: Dispatcher.DispatchHandler): void {
     const isTunnel = options.method === 'CONNECT';
     const defaultPort = url.protocol === 'https:' ? 443 : 80;
     const port = Number(url.port) || defaultPort;

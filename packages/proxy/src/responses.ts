@@ -2,9 +2,10 @@
 import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { type Call, closeAfterGrace, type DrainListener, type LegacyHandler } from '@muster/calls';
+import { type Call, type CallHandler, closeAfterGrace, type DrainListener } from '@muster/calls';
 import { GrpcCode } from '@muster/contract';
 import { getErrorCode } from '@muster/contract/client';
+import { type Dispatcher, errors } from 'undici/index.js';
 import { EventStreamScanner, isEndlessEventStream } from './event-stream.ts';
 import { type Exchange, isGrpc, Refusal, splitHeaders } from './exchange.ts';
 import { JoinedSockets } from './transfers/joined-sockets.ts';
@@ -76,11 +77,14 @@ export function explainFailure(error: Error, destination: string, wasSent = fals
   return new Refusal(503, 'CONNECT_FAILED', `${destination} cannot be reached: ${reason}`);
 }
 
-const decodeHeaders = (list: readonly unknown[] | null): string[] =>
-  list?.map((item) => (typeof item === 'string' ? item : (item as Buffer).toString('latin1'))) ?? [];
+type Controller = Dispatcher.DispatchController;
+
+/** Over HTTP/1.1 undici has the headers as a list, which keeps their spelling and order. */
+const decodeHeaders = (list: Controller['rawHeaders']): string[] =>
+  Array.isArray(list) ? list.map((item) => (typeof item === 'string' ? item : item.toString('latin1'))) : [];
 
 /** Passes the response of an instance or of another host on to the client. If the client leaves, the request is aborted. */
-export class Forwarder implements LegacyHandler, Transfer {
+export class Forwarder implements CallHandler, Transfer {
   readonly waitsForBody = true;
   /** The call to a service, which tells when its instance drains. A request for another host has none. */
   call: Call | undefined;
@@ -114,7 +118,8 @@ export class Forwarder implements LegacyHandler, Transfer {
     return this.#exchange.isOver;
   }
 
-  onConnect(abort: (reason?: Error) => void): void {
+  onRequestStart(controller: Controller): void {
+    const abort = () => controller.abort(new errors.RequestAbortedError());
     this.#wasSent = true;
     if (this.#exchange.isOver) return abort();
 
@@ -123,8 +128,8 @@ export class Forwarder implements LegacyHandler, Transfer {
     this.#followDrain(() => () => {});
   }
 
-  onHeaders(status: number, headers: Buffer[], resume: () => void, text: string): boolean {
-    const head = splitHeaders(decodeHeaders(headers));
+  onResponseStart(controller: Controller, status: number, _headers: unknown, text = ''): void {
+    const head = splitHeaders(decodeHeaders(controller.rawHeaders));
     const { 'content-length': length, 'transfer-encoding': coding } = head.parsedHeaders;
     // HTTP/2 has no reason phrase, and marks the end of every body.
     this.#endsByClose = Boolean(text) && length === undefined && coding === undefined;
@@ -134,9 +139,8 @@ export class Forwarder implements LegacyHandler, Transfer {
       this.#followDrain(closeAfterGrace(() => this.drain()));
     }
 
-    this.#exchange.onDrain = resume;
+    this.#exchange.onDrain = () => controller.resume();
     this.#exchange.respond(status, head, text);
-    return true;
   }
 
   /** Follows the drains of the latest attempt's instance. */
@@ -164,7 +168,7 @@ export class Forwarder implements LegacyHandler, Transfer {
     queueMicrotask(() => exchange.onCancel?.());
   }
 
-  onUpgrade(status: number, headers: Buffer[] | string[] | null, socket: Duplex): void {
+  onRequestUpgrade(controller: Controller, status: number, _headers: unknown, socket: Duplex): void {
     const exchange = this.#exchange;
     this.#stopFollowing();
     if (exchange.isOver || !exchange.hijack) {
@@ -175,24 +179,26 @@ export class Forwarder implements LegacyHandler, Transfer {
 
     // An open tunnel is confirmed with a bare 200. A 101, or an earlier proxy's refusal of the tunnel, keeps its status and headers.
     const isOpenTunnel = exchange.method === 'CONNECT' && status < 300;
-    const client = isOpenTunnel ? exchange.hijack(200, []) : exchange.hijack(status, decodeHeaders(headers));
+    const client = isOpenTunnel
+      ? exchange.hijack(200, [])
+      : exchange.hijack(status, decodeHeaders(controller.rawHeaders));
     new JoinedSockets(client, socket as Socket, this.#transfers);
   }
 
-  onData(chunk: Buffer): boolean {
+  onResponseData(controller: Controller, chunk: Buffer): void {
     const hasRoom = this.#exchange.write(this.#events?.scan(chunk) ?? chunk);
+    if (!hasRoom) controller.pause();
     this.#endBetweenEvents();
-    return hasRoom;
   }
 
-  onComplete(trailers: string[] | null): void {
+  onResponseEnd(controller: Controller): void {
     this.#stopFollowing();
     this.#exchange.onCancel = undefined;
     if (this.drainingInstance?.isCut && this.#endsByClose) this.#exchange.destroy();
-    else this.#exchange.end(decodeHeaders(trailers));
+    else this.#exchange.end(decodeHeaders(controller.rawTrailers));
   }
 
-  onError(error: Error & { rstCode?: number }): void {
+  onResponseError(_controller: unknown, error: Error & { rstCode?: number }): void {
     const exchange = this.#exchange;
     this.#stopFollowing();
     exchange.onCancel = undefined;

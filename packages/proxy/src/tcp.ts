@@ -1,6 +1,6 @@
 /** Passes connections in protocols other than HTTP on to instances. Such a connection is a call that only connects. */
 import type { Socket } from 'node:net';
-import { type Call, closeAfterGrace, DispatcherCall } from '@muster/calls';
+import { type Call, type CallHandler, closeAfterGrace, DispatcherCall } from '@muster/calls';
 import { resetSocket } from '@muster/calls/finish';
 import { isLoopback } from '@muster/contract';
 import type { CallsByName } from '@muster/sdk/calls';
@@ -139,7 +139,7 @@ export class TcpForwarder {
     const onError = (error: Error) => {
       if (isWanted()) onFailure(explainFailure(error, service));
     };
-    const onUpgrade = (_status: number, _headers: unknown, instance: Socket): void => {
+    const onUpgrade = (instance: Socket): void => {
       instance.on('error', () => {});
       if (leadsToProxy(instance, proxy)) onError(new Error('it is registered at a port of this proxy'));
 
@@ -147,8 +147,12 @@ export class TcpForwarder {
       else instance.destroy();
     };
 
-    const handler = { onConnect() {}, onUpgrade, onError, isAbandoned: () => !isWanted() };
-    const call = new DispatcherCall({ method: 'CONNECT', path: '', scheme: 'tcp' }, handler as never);
+    const handler: CallHandler = {
+      onRequestUpgrade: (_controller, _status, _headers, socket) => onUpgrade(socket as Socket),
+      onResponseError: (_controller, error) => onError(error),
+      isAbandoned: () => !isWanted(),
+    };
+    const call = new DispatcherCall({ method: 'CONNECT', path: '', scheme: 'tcp' }, handler);
     call.lane = listener.lane;
     call.caller = listener.caller;
     calls.start(service, call);

@@ -164,8 +164,8 @@ test('over TLS on its own port; flags that do not fit are refused', options, asy
     readFileSync(ca.cert),
     { cert: readFileSync(client.cert), key: readFileSync(client.key) },
   ];
-  const withCertificate = new Agent({ connect: { ca: trusted, ...own } });
-  const without = new Agent({ connect: { ca: trusted } });
+  const withCertificate = new Agent({ allowH2: false, connect: { ca: trusted, ...own } });
+  const without = new Agent({ allowH2: false, connect: { ca: trusted } });
   try {
     await gateway.ready(async () => {
       const { status } = await tlsFetch(`${url}/health`, { dispatcher: withCertificate });
@@ -195,7 +195,7 @@ test('--trusted-ca-file alone requires client certificates, as on a member', asy
   const gateway = new Child(process.execPath, [GATEWAY, ...flags, ...files]);
   t.after(() => gateway.stop());
   const ask = async (identity: object) => {
-    const dispatcher = new Agent({ connect: { ca: readFileSync(ca.cert), ...identity } });
+    const dispatcher = new Agent({ allowH2: false, connect: { ca: readFileSync(ca.cert), ...identity } });
     await tlsFetch(`${url}/version`, { dispatcher }).finally(() => dispatcher.destroy());
   };
   await gateway.ready(() => ask({ cert: readFileSync(cert), key: readFileSync(key) }));
@@ -215,7 +215,7 @@ test('a certificate that --client-crl-file revokes is refused, as at a member', 
   t.after(() => gateway.stop());
   const ask = async ({ cert, key }: typeof good) => {
     const connect = { ca: readFileSync(ca.cert), cert: readFileSync(cert), key: readFileSync(key) };
-    const dispatcher = new Agent({ connect });
+    const dispatcher = new Agent({ allowH2: false, connect });
     await tlsFetch(`${url}/version`, { dispatcher }).finally(() => dispatcher.destroy());
   };
   await gateway.ready(() => ask(good));

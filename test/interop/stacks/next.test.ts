@@ -211,7 +211,7 @@ stressTest('edits under next dev leak no client, even without the lines of the e
     connect().install();
     globalThis.wrappers ??= new Set();
     export async function GET() {
-      globalThis.wrappers.add(globalThis[Symbol.for('undici.globalDispatcher.1')]);
+      globalThis.wrappers.add(globalThis[Symbol.for('undici.globalDispatcher.2')]);
       const answer = await (await fetch('http://edited.muster/')).text();
       return Response.json([${edit}, answer, globalThis.wrappers.size, process.listenerCount('SIGTERM')]);
     }`;

@@ -98,7 +98,7 @@ async function startPod(t: TestContext, { spec }: ReturnType<typeof render>['pod
   }
   const child = new Child(process.execPath, [MUSTERD, 'container', ...container.args], { env });
   t.after(() => child.stop('SIGKILL'));
-  const dispatcher = new Agent({ connect: { ca: tls.ca } });
+  const dispatcher = new Agent({ allowH2: false, connect: { ca: tls.ca } });
   t.after(() => dispatcher.destroy());
   const statusOf = async (url: string, headers = {}) =>
     (await request(url, { dispatcher, headers })).statusCode;

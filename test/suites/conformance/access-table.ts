@@ -231,7 +231,7 @@ export function testAccessTable(getSetup: () => Setup): void {
         const { token, tls } = login;
         const send = await openSocket(t, server.url, login);
         await send({ t: 'sub', id: 'a', sel: { service: { name: 'stock', calls: true } } });
-        const dispatcher = new Agent({ connect: tls });
+        const dispatcher = new Agent({ allowH2: false, connect: tls });
         t.after(() => dispatcher.destroy());
         const { body } = await request(`${server.url}/v1/watch?service=stock&calls=true`, {
           dispatcher,

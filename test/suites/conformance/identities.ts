@@ -377,7 +377,7 @@ export function testIdentities(
 
   /** Resolves once the stream has begun, with the function that reads it to its end. */
   async function openStream(tls: ClientTls, path: string, options: object = {}) {
-    const dispatcher = new Agent({ connect: tls, pipelining: 0 });
+    const dispatcher = new Agent({ allowH2: false, connect: tls, pipelining: 0 });
     const signal = AbortSignal.timeout(60_000);
     const { statusCode, body } = await request(server.url + path, { dispatcher, signal, ...options });
     assert.equal(statusCode, 200);

@@ -66,6 +66,6 @@ test('a write that is aborted while its connection is being opened is never sent
   t.after(() => unsubscribe('undici:client:beforeConnect', abort));
   sent = connected = 0;
   await assert.rejects(client.kv.put('early', '', { signal: controller.signal }), { code: 'ABORTED' });
-  await until(() => connected > 0);
-  assert.equal(sent, 0);
+  assert.equal(await client.kv.get('early'), null);
+  assert.equal(sent, 1, 'only the read is sent');
 });

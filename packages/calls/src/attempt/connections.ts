@@ -108,10 +108,15 @@ export class Connections {
   }
 
   #openHttp1Pool(): HttpPool {
-    const dial = buildConnector({ ...this.tls, timeout: INSTANCE_CONNECT_TIMEOUT_MS });
+    const dial = buildConnector({ ...this.tls, allowH2: false, timeout: INSTANCE_CONNECT_TIMEOUT_MS });
     // The certificate must have the name in `tls` or in the instance's URL, whereas undici would expect the request's.
     const connect: typeof dial = (to, done) => dial({ ...to, servername: '' }, done);
-    const options = { keepAliveTimeout: INSTANCE_IDLE_MS, maxHeaderSize: RESPONSE_HEAD_BYTES_MAX, connect };
+    const options = {
+      keepAliveTimeout: INSTANCE_IDLE_MS,
+      maxHeaderSize: RESPONSE_HEAD_BYTES_MAX,
+      allowH2: false,
+      connect,
+    };
     return this.#openPool?.(this.origin) ?? new Pool(this.origin, options);
   }
 

@@ -1,7 +1,7 @@
 import type { Off } from '@muster/contract/client';
 import type { Dispatcher } from 'undici';
 import { logsInConnection } from '../transport/connection-login.ts';
-import type { LegacyHandler } from '../transport/handler.ts';
+import { type CallHandler, RequestController } from '../transport/handler.ts';
 import { copyHeaders, HOST_PARAMETER, parseGrpcTimeoutMs, readHeader } from '../transport/headers.ts';
 import { dispatchWithNode, needsNode, type ProxyOptions } from '../transport/node-request.ts';
 import { RelayedBody } from '../transport/relayed-body.ts';
@@ -11,7 +11,7 @@ import type { Attempt } from './attempt.ts';
 import { Call } from './call.ts';
 import { DECODING, type Decoded } from './decompression-errors.ts';
 import type { DedicatedConnection } from './dedicated-connection.ts';
-import { createForwardingHandler, fail } from './forwarding-handler.ts';
+import { ForwardingHandler } from './forwarding-handler.ts';
 import { HTTPS_DOMAIN } from './trust.ts';
 import { isUndiciTraced, LaneTracing } from './undici-tracers.ts';
 
@@ -46,13 +46,13 @@ export const isIdempotent = (call: Call): boolean =>
 /** A call that `fetch` or another user of undici has dispatched. */
 export class DispatcherCall extends Call {
   #options: CallOptions;
-  readonly #handler: Dispatcher.DispatchHandler;
+  readonly #handler: CallHandler;
   #copied: string[] | undefined;
   #body!: ReplayableBody | RelayedBody;
   #laneTracing: LaneTracing | undefined;
 
   /** A request with an `https:` origin goes only to `https` instances. Otherwise the origin is ignored. */
-  constructor(options: CallOptions, handler: Dispatcher.DispatchHandler & Decoded) {
+  constructor(options: CallOptions, handler: CallHandler & Decoded) {
     const { origin, method, path, affinity, scheme } = options;
     super(scheme ?? (/^https:/i.test(String(origin)) ? 'https' : 'http'), method, path, affinity);
     this.decoding = handler[DECODING];
@@ -121,7 +121,7 @@ export class DispatcherCall extends Call {
     const { origin, serviceHeader } = connections;
     const host = HTTPS_DOMAIN.test(origin) ? undefined : this.#options.virtualHost;
     attempt.virtualHost = host;
-    const handler = createForwardingHandler(this.#handler, attempt);
+    const handler = new ForwardingHandler(this.#handler, attempt);
     if (this.scheme === 'tcp') return dispatchOverTcp(connections.url, handler);
 
     let headers = this.#headers;
@@ -163,7 +163,7 @@ export class DispatcherCall extends Call {
 
   get isAbandoned(): boolean {
     const { signal } = this.#options as RequestInit;
-    return signal?.aborted === true || (this.#handler as LegacyHandler).isAbandoned?.() === true;
+    return signal?.aborted === true || this.#handler.isAbandoned?.() === true;
   }
 
   /** `undici.request` acts on its signal only once it has a connection. It also takes an `EventEmitter`, which is not followed here. */
@@ -175,7 +175,7 @@ export class DispatcherCall extends Call {
 
   fail(error: Error): void {
     this.span?.end(error);
-    fail(this.#handler, (this.#options as RequestInit).signal?.reason ?? error);
+    new RequestController(this.#handler).reportError((this.#options as RequestInit).signal?.reason ?? error);
   }
 
   override settled(): void {

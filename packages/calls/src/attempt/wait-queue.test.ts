@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { ManualClock } from '@muster/base/testing';
 import type { Instance } from '@muster/services';
 import { createFixedSource } from '@muster/services/testing';
-import { type LegacyHandler, ServicePool } from '../index.ts';
+import { type CallHandler, RequestController, ServicePool } from '../index.ts';
 
 const { url: _url, ...ANNOUNCED } = createFixedSource('orders', [{ url: '', id: 'a', status: 'starting' }])
   .all[0] as Instance;
@@ -15,7 +15,7 @@ function createPool(...statuses: Instance['status'][]) {
   const refusal = Object.assign(new Error('refused'), { code: 'ECONNREFUSED' });
   const dispatch = (_: unknown, handler: unknown) => {
     seen.attempts++;
-    clock.schedule(1, () => (handler as LegacyHandler).onError(refusal));
+    clock.schedule(1, () => new RequestController(handler as CallHandler).reportError(refusal));
     return true;
   };
   const source = createFixedSource(
@@ -32,7 +32,7 @@ function createPool(...statuses: Instance['status'][]) {
     for (let i = 0; i < count; i++)
       pool.dispatch(
         { method: 'POST', path: '/', ...options },
-        { onError: ({ message }) => seen.errors.push(message) },
+        { onResponseError: (_, { message }) => seen.errors.push(message) },
       );
     clock.advance(ms);
     await undefined;
@@ -80,16 +80,16 @@ function createCrashingPool(bytesRead: number) {
   const refusal = Object.assign(new Error('refused'), { code: 'ECONNREFUSED' });
   const outcomes: string[] = [];
   let hasCrashed = false;
-  const respond = (origin: string, handler: LegacyHandler) => {
-    if (origin === 'http://crashing' && hasCrashed) return handler.onError(refusal);
-    handler.onConnect?.(() => {});
+  const respond = (origin: string, controller: RequestController) => {
+    if (origin === 'http://crashing' && hasCrashed) return controller.reportError(refusal);
+    controller.reportStart();
     if (hasCrashed) return void outcomes.push('received by the successor');
     hasCrashed = true;
-    handler.onError(closed);
+    controller.reportError(closed);
   };
   const openPool = (origin: string) => ({
     dispatch: (_: unknown, handler: unknown) => {
-      clock.schedule(1, () => respond(origin, handler as LegacyHandler));
+      clock.schedule(1, () => respond(origin, new RequestController(handler as CallHandler)));
       return true;
     },
     close() {},
@@ -99,10 +99,7 @@ function createCrashingPool(bytesRead: number) {
 
   /** Sends a request, lets the supervisor report the crash after `reportMs`, and returns what became of the request. */
   return async (method: string, reportMs: number) => {
-    pool.dispatch(
-      { method, path: '/' },
-      { onConnect() {}, onError: ({ message }) => outcomes.push(message) },
-    );
+    pool.dispatch({ method, path: '/' }, { onResponseError: (_, { message }) => outcomes.push(message) });
     clock.advance(reportMs);
     source.apply({ changed: [{ after: { ...crashing, status: 'down' } }] });
     clock.advance(1_000);
@@ -181,7 +178,7 @@ test('waiting calls are not polled, and those whose client has left make no atte
     looks++;
     return hasLeft;
   };
-  const handler = { isAbandoned, onError() {} };
+  const handler = { isAbandoned, onResponseError() {} };
   for (let i = 0; i < 1_000; i++) pool.dispatch({ method: 'GET', path: '/' }, handler);
   await call(0, 10_000);
   assert.ok(looks < 2_000, `${looks} looks`);

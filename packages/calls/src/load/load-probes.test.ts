@@ -6,6 +6,7 @@ import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { createFixedSource } from '@muster/services/testing';
 import { ServicePool } from '../service-pool.ts';
+import { RequestController } from '../transport/handler.ts';
 import type { LoadReport } from './exchange.ts';
 import { ProbeBudget } from './load-meter.ts';
 
@@ -48,10 +49,11 @@ function setUp(count: number, behave: (index: number) => Behaviour, takesPart = 
         requests.push(`${method} ${(headers as string[])[1]}`);
         seen.calls.push(toIndex(origin));
         seen.heldMs.push(clock.nowMs() - Number(path.slice(1)));
-        handler.onConnect?.(() => {});
+        const controller = new RequestController(handler);
+        controller.reportStart();
         clock.schedule(CALL_MS, () => {
-          handler.onHeaders?.(behave(toIndex(origin)).status ?? 200, [], () => {}, '');
-          handler.onComplete?.(null);
+          controller.reportHead(behave(toIndex(origin)).status ?? 200, []);
+          controller.reportEnd();
         });
         return true;
       },
@@ -71,10 +73,7 @@ function setUp(count: number, behave: (index: number) => Behaviour, takesPart = 
   });
   const errors: Error[] = [];
   const handler = {
-    onConnect() {},
-    onHeaders: () => true,
-    onComplete() {},
-    onError: (error: Error) => errors.push(error),
+    onResponseError: (_: unknown, error: Error) => errors.push(error),
   };
   const send = () => pool.dispatch({ method: 'GET', path: `/${clock.nowMs()}` }, handler);
   /** Makes calls one after another, and returns what the instances saw of them. */

@@ -56,7 +56,12 @@ export const openProbeConnection: OpenProbeConnection = (to, onAnswer) => {
   };
   const onread = { buffer: READ_BUFFER, callback: take };
   const open = () => {
-    const connect = buildConnector({ ...to.tls, timeout: INSTANCE_CONNECT_TIMEOUT_MS, onread } as object);
+    const connect = buildConnector({
+      ...to.tls,
+      allowH2: false,
+      timeout: INSTANCE_CONNECT_TIMEOUT_MS,
+      onread,
+    } as object);
     // undici's types omit that a connector returns its socket.
     const opened = connect(address, () => {}) as unknown as Socket;
     const end = () => socket === opened && fail();

@@ -6,8 +6,7 @@
 import { withoutBrackets } from '@muster/base';
 import { type ClientConnection, connectHttp2, type Endpoint } from '@muster/http2';
 import { INSTANCE_CONNECT_TIMEOUT_MS } from '@muster/services';
-import { Agent, Dispatcher } from 'undici/index.js';
-import type { LegacyHandler } from './handler.ts';
+import { Dispatcher } from 'undici/index.js';
 import { createError, explainConnectFailure, REFUSED_STREAM } from './http2-errors.ts';
 import { Http2Request, type Origin } from './http2-request.ts';
 
@@ -22,8 +21,6 @@ export class Http2Pool extends Dispatcher {
   readonly #connections = new Set<ClientConnection>();
   /** The requests that wait for the one connection that is being opened. */
   readonly #waiting: Http2Request[] = [];
-  /** undici's `Agent` translates its new kind of handler into the old kind. */
-  #translator: Agent | undefined;
   #isClosed = false;
 
   /** `tls` has options of `tls.connect` for an `https` origin. */
@@ -41,12 +38,7 @@ export class Http2Pool extends Dispatcher {
   }
 
   override dispatch(options: Dispatcher.DispatchOptions, handler: Dispatcher.DispatchHandler): boolean {
-    if (handler.onRequestStart) {
-      this.#translator ??= new Agent({ factory: () => this });
-      return this.#translator.dispatch(options, handler);
-    }
-
-    const request = new Http2Request(options, handler as LegacyHandler);
+    const request = new Http2Request(options, handler);
     if (request.prepare(this.#origin)) this.#send(request);
     return true;
   }

@@ -6,8 +6,9 @@ import {
   InvalidHeaderError,
   type ResponseListener,
 } from '@muster/http2';
+import type { Dispatcher } from 'undici';
 import { AnnouncedRequest } from './announced-request.ts';
-import type { LegacyHandler } from './handler.ts';
+import { RequestController } from './handler.ts';
 import { deductFromGrpcTimeout, readHeader, rewriteHeader, toBuffers } from './headers.ts';
 import { createError, explainStreamFailure } from './http2-errors.ts';
 import type { ProxyOptions } from './node-request.ts';
@@ -22,7 +23,8 @@ export type Origin = { readonly scheme: string; readonly authority: string };
 /** Runs one request on a stream, and passes the response to a handler of undici. An error that the handler throws fails the request. */
 export class Http2Request implements ResponseListener, BodySink {
   readonly #options: ProxyOptions;
-  readonly #handler: LegacyHandler;
+  readonly #handler: Dispatcher.DispatchHandler;
+  readonly #controller: RequestController;
   /** The request as tracers see it, if the process has any. */
   #announced: AnnouncedRequest | undefined;
   readonly #timer: ResponseTimer;
@@ -38,9 +40,14 @@ export class Http2Request implements ResponseListener, BodySink {
   #isOver = false;
 
   /** The request's headers must be a list of alternating names and values. */
-  constructor(options: ProxyOptions, handler: LegacyHandler) {
+  constructor(options: ProxyOptions, handler: Dispatcher.DispatchHandler) {
     this.#options = options;
     this.#handler = handler;
+    this.#controller = new RequestController(
+      handler,
+      (reason) => this.#abort(reason),
+      () => this.#resume(),
+    );
     this.#timer = new ResponseTimer(options, (error) => this.fail(error));
   }
 
@@ -71,7 +78,7 @@ export class Http2Request implements ResponseListener, BodySink {
     const { method, upgrade } = this.#options;
     const { body } = this.#content;
     try {
-      this.#handler.onConnect((reason) => this.#abort(reason));
+      this.#controller.reportStart();
       if (this.#isOver) return;
       if (upgrade)
         throw createError('UND_ERR_NOT_SUPPORTED', 'an instance that speaks only HTTP/2 takes no upgrade');
@@ -106,7 +113,9 @@ export class Http2Request implements ResponseListener, BodySink {
 
     this.#announced?.announceFailure(error);
     const isInvalid = error instanceof InvalidHeaderError;
-    this.#handler.onError(isInvalid ? createError('UND_ERR_INVALID_ARG', error.message) : (error as Error));
+    this.#controller.reportError(
+      isInvalid ? createError('UND_ERR_INVALID_ARG', error.message) : (error as Error),
+    );
   }
 
   #abort(reason: Error | undefined): void {
@@ -175,8 +184,8 @@ export class Http2Request implements ResponseListener, BodySink {
     if (this.#hasHead) this.#timer.awaitBody();
     this.#announced?.announceHead(status, headers);
     try {
-      const hasRoom = this.#handler.onHeaders(status, this.#present(headers), () => this.#resume(), '');
-      if (hasRoom === false && this.#hasHead) this.#pause();
+      this.#controller.reportHead(status, this.#present(headers));
+      if (this.#controller.paused && this.#hasHead) this.#pause();
     } catch (error) {
       this.fail(error);
     }
@@ -197,7 +206,8 @@ export class Http2Request implements ResponseListener, BodySink {
     try {
       // Other calls' bytes lie beside the chunk, and a program may transfer or keep the whole buffer.
       const own = this.#options.isRelayed ? chunk : Buffer.from(new Uint8Array(chunk).buffer);
-      if (this.#handler.onData(own) === false) this.#pause();
+      this.#controller.reportData(own);
+      if (this.#controller.paused) this.#pause();
     } catch (error) {
       this.fail(error);
     }
@@ -210,7 +220,7 @@ export class Http2Request implements ResponseListener, BodySink {
   onEnd(): void {
     this.#announced?.announceEnd(this.#trailers ?? []);
     try {
-      this.#handler.onComplete(this.#present(this.#trailers ?? []) as never);
+      this.#controller.reportEnd(this.#present(this.#trailers ?? []));
     } catch (error) {
       return this.fail(error);
     }
@@ -232,8 +242,8 @@ export class Http2Request implements ResponseListener, BodySink {
     this.fail(explainStreamFailure(stream, this.#connection));
   }
 
-  #present(headers: string[]): Buffer[] {
-    return this.#options.isRelayed ? (headers as never) : toBuffers(headers);
+  #present(headers: string[]): Buffer[] | string[] {
+    return this.#options.isRelayed ? headers : toBuffers(headers);
   }
 }
 

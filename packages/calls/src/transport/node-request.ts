@@ -8,8 +8,7 @@ import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { INSTANCE_CONNECT_TIMEOUT_MS } from '@muster/services';
 import { type Dispatcher, errors } from 'undici/index.js';
-import type { LegacyHandler } from './handler.ts';
-import { createGuard } from './handler.ts';
+import { createGuard, RequestController } from './handler.ts';
 import { pairHeaders, readHeader, toBuffers } from './headers.ts';
 
 /**
@@ -47,30 +46,32 @@ export const needsNode = (options: ProxyOptions): boolean =>
   (options.path === '*' && 'getTrailers' in options);
 
 /**
- * The request's headers must be a list of alternating names and values, and its body an iterable. The handler must be of undici's
- * older kind, and gets every failure. `tls` has options of `tls.connect`.
+ * The request's headers must be a list of alternating names and values, and its body an iterable. The handler gets every failure.
+ * `tls` has options of `tls.connect`.
  */
 export function dispatchWithNode(
   options: ProxyOptions,
-  given: Dispatcher.DispatchHandler,
+  handler: Dispatcher.DispatchHandler,
   tls?: object,
 ): void {
   const { body, getTrailers, dedicated } = options;
-  const handler = given as LegacyHandler;
   let request: ClientRequest | undefined;
   let source: Readable | undefined;
+  let response: IncomingMessage | undefined;
   let isOver = false;
   const end = (error?: Error) => {
     if (isOver) return;
     isOver = true;
     if (error || !request?.writableFinished) request?.destroy();
     source?.destroy();
-    if (error) handler.onError(error);
+    if (error) controller.reportError(error);
   };
   const guard = createGuard(() => isOver, end);
+  const abort = (reason?: Error) => end(reason ?? new errors.RequestAbortedError());
+  const controller = new RequestController(handler, abort, () => response?.resume());
 
   const upload = (to: ClientRequest) => {
-    handler.onConnect((reason) => end(reason ?? new errors.RequestAbortedError()));
+    controller.reportStart();
     dedicated?.follow(to);
     if (isOver) return;
     to.write('');
@@ -80,23 +81,27 @@ export function dispatchWithNode(
   };
 
   const inform = ({ statusCode, rawHeaders, statusMessage }: http.InformationEvent) =>
-    handler.onHeaders(statusCode, toBuffers(rawHeaders), () => {}, statusMessage);
-  const download = (response: IncomingMessage) => {
-    const { statusCode = 0, statusMessage = '', rawHeaders } = response.on('error', end);
-    handler.onHeaders(statusCode, toBuffers(rawHeaders), () => response.resume(), statusMessage);
-    const passOn = (chunk: Buffer) => handler.onData(chunk) || response.pause();
+    controller.reportHead(statusCode, toBuffers(rawHeaders), statusMessage);
+  const download = (incoming: IncomingMessage) => {
+    response = incoming.on('error', end);
+    const { statusCode = 0, statusMessage, rawHeaders } = incoming;
+    controller.reportHead(statusCode, toBuffers(rawHeaders), statusMessage);
+    const passOn = (chunk: Buffer) => {
+      controller.reportData(chunk);
+      if (controller.paused) incoming.pause();
+    };
     const complete = () => {
-      handler.onComplete(toBuffers(response.rawTrailers) as never);
+      controller.reportEnd(toBuffers(incoming.rawTrailers));
       end();
     };
-    response.on('data', guard(passOn)).on('end', guard(complete));
+    incoming.on('data', guard(passOn)).on('end', guard(complete));
   };
 
   const upgrade = ({ rawHeaders }: IncomingMessage, socket: Socket, unread: Buffer) => {
     if (!options.upgrade) return end(new errors.SocketError('bad upgrade'));
 
     socket.unshift(unread);
-    handler.onUpgrade(101, toBuffers(rawHeaders), socket);
+    controller.reportUpgrade(toBuffers(rawHeaders), socket);
     isOver = true;
   };
 

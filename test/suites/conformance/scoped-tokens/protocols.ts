@@ -25,7 +25,7 @@ function getTlsOptions(tls: ClientTls): ClientTls & { secureContext: SecureConte
 }
 
 function getAgent(tls: ClientTls): Agent {
-  if (!agents.has(tls)) agents.set(tls, new Agent({ connect: getTlsOptions(tls) }));
+  if (!agents.has(tls)) agents.set(tls, new Agent({ allowH2: false, connect: getTlsOptions(tls) }));
   return agents.get(tls) as Agent;
 }
 

@@ -16,7 +16,6 @@ import {
   setVersionShare,
 } from '@muster/services';
 import { createFixedSource } from '@muster/services/testing';
-import type { Dispatcher } from 'undici';
 import { planShare, planStart, planUnpin } from '../../../../packages/registry/src/rollouts/plan.ts';
 import type { RulesDocument } from '../../../../packages/registry/src/routing/rules-document.ts';
 import {
@@ -261,14 +260,14 @@ class History {
 
   #call(count: number): void {
     let succeeded = 0;
-    const handler = { onConnect() {}, onHeaders: () => true, onComplete: () => succeeded++, onError() {} };
+    const handler = { onResponseEnd: () => succeeded++ };
     for (let i = 0; i < count; i++) {
       const options = {
         origin: `http://${SERVICE}.muster`,
         method: 'GET',
         path: this.#prng.pick(['/', '/reports']),
       };
-      this.#pool.dispatch(options, handler as unknown as Dispatcher.DispatchHandler);
+      this.#pool.dispatch(options, handler);
       this.#clock.advance(CALL_EVERY_MS);
     }
     this.#clock.advance(ANSWER_MS);

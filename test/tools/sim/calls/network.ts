@@ -1,6 +1,12 @@
 /** Servers at their ports, and pools that reach them as undici's do. */
 import type { Clock, Prng } from '@muster/base';
-import { MISDIRECTED, type OpenProbeConnection, qualifyName, SERVICE_HEADER } from '@muster/calls';
+import {
+  MISDIRECTED,
+  type OpenProbeConnection,
+  qualifyName,
+  RequestController,
+  SERVICE_HEADER,
+} from '@muster/calls';
 import {
   type Confirm,
   createProbe,
@@ -44,14 +50,6 @@ export type Server = {
 /** A port that accepts connections for a dead server, and closes each when it has found that out. */
 export type Forwarder = { readonly closesAfterMs: number };
 type Port = Server | Forwarder | 'vanished';
-
-/** The interface of undici's handlers up to version 7. */
-type Handler = {
-  onConnect(abort: (reason: Error) => void): void;
-  onHeaders(status: number, headers: string[], resume: () => void, text: string): boolean;
-  onComplete(trailers: null): void;
-  onError(error: Error): void;
-};
 
 type OnRequest = (server: Server | Forwarder, path: string, origin: string) => void;
 
@@ -117,12 +115,14 @@ export class SimNetwork {
 
   readonly openPool = (origin: string) => ({
     close() {},
-    dispatch: (options: Dispatcher.DispatchOptions, given: Dispatcher.DispatchHandler) => {
-      const handler = given as unknown as Handler;
+    dispatch: (options: Dispatcher.DispatchOptions, handler: Dispatcher.DispatchHandler) => {
       if (this.ports.get(origin) === 'vanished') this.onVanished(options.path);
       this.#connect(origin, (found) => {
         if (typeof found === 'object') this.#request(origin, found, options, handler);
-        else handler.onError(errorWith(found ? 'UND_ERR_CONNECT_TIMEOUT' : 'ECONNREFUSED'));
+        else
+          new RequestController(handler).reportError(
+            errorWith(found ? 'UND_ERR_CONNECT_TIMEOUT' : 'ECONNREFUSED'),
+          );
       });
       return true;
     },
@@ -153,16 +153,17 @@ export class SimNetwork {
     origin: string,
     server: Server | Forwarder,
     options: Dispatcher.DispatchOptions,
-    handler: Handler,
+    handler: Dispatcher.DispatchHandler,
   ): void {
     let isOver = false;
     const end = (error?: unknown) => {
       if (isOver) return;
       isOver = true;
       if ('resets' in server) server.resets.delete(reset);
-      if (error) handler.onError(error as Error);
-      else handler.onComplete(null);
+      if (error) controller.reportError(error as Error);
+      else controller.reportEnd();
     };
+    const controller = new RequestController(handler, end);
     const reset = () => {
       if (!isOver) this.onBreak(options.path);
       end(errorWith('UND_ERR_SOCKET'));
@@ -170,14 +171,14 @@ export class SimNetwork {
     const respond = (afterMs: number, status: number, headers: string[] = []) =>
       this.#clock.schedule(afterMs, () => {
         try {
-          if (!isOver) handler.onHeaders(status, headers, () => {}, '');
+          if (!isOver) controller.reportHead(status, headers);
         } catch (error) {
           end(error);
         }
         end();
       });
     try {
-      handler.onConnect(end);
+      controller.reportStart();
     } catch (error) {
       end(error);
     }

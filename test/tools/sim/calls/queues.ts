@@ -2,7 +2,7 @@
 
 import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
-import { LoadMeter, type LoadReport, LoopMeter, ServicePool } from '@muster/calls';
+import { LoadMeter, type LoadReport, LoopMeter, RequestController, ServicePool } from '@muster/calls';
 import { createFixedSource } from '@muster/services/testing';
 import type { Dispatcher } from 'undici';
 import { ProbeBudget } from '../../../../packages/calls/src/load/load-meter.ts';
@@ -179,11 +179,14 @@ class World {
       openPool: (origin) => ({
         close() {},
         dispatch: ({ path }, handler) => {
-          handler.onConnect?.((reason) => handler.onError?.(reason as Error));
+          const controller = new RequestController(handler, (reason) =>
+            controller.reportError(reason as Error),
+          );
+          controller.reportStart();
           this.#send(toIndex(origin), Number(path.slice(1)), (isInTime) => {
-            if (isInTime) handler.onHeaders?.(200, [], () => {}, '');
-            if (isInTime) handler.onComplete?.(null);
-            else handler.onBodySent?.(0, 0);
+            if (isInTime) controller.reportHead(200, []);
+            if (isInTime) controller.reportEnd();
+            else handler.onBodySent?.(Buffer.alloc(0));
           });
           return true;
         },
@@ -202,12 +205,11 @@ class World {
     return (workMs, done) => {
       let abort = (_: Error) => {};
       const handler: Dispatcher.DispatchHandler = {
-        onConnect: (given) => void (abort = given),
-        onHeaders: () => true,
+        onRequestStart: (controller) => void (abort = (reason) => controller.abort(reason)),
         // The pool above reports a timeout in this way, which only the caller can turn into an abort.
         onBodySent: () => abort(Object.assign(new Error('late'), { name: 'TimeoutError' })),
-        onComplete: () => done(true),
-        onError: () => done(false),
+        onResponseEnd: () => done(true),
+        onResponseError: () => done(false),
       };
       pool.dispatch({ origin: 'http://orders.muster', method: 'GET', path: `/${workMs}` }, handler);
     };

@@ -141,18 +141,20 @@ export class World {
       checker.onEnd(call);
       if (fault && fault !== 'killer') checker.checkBlame(this.#caller.listEjected());
     };
-    const handler = {
-      onConnect: (given: (reason: Error) => void) => (timeout ? given(timeout) : (abort = given)),
-      onHeaders(status: number) {
-        if (status !== 200) judge(`status ${status}`);
-        return true;
+    const handler: Dispatcher.DispatchHandler = {
+      onRequestStart(controller) {
+        if (timeout) controller.abort(timeout);
+        else abort = (reason) => controller.abort(reason);
       },
-      onComplete: () => end(),
-      onError: end,
+      onResponseStart(_, status) {
+        if (status !== 200) judge(`status ${status}`);
+      },
+      onResponseEnd: () => end(),
+      onResponseError: (_, error) => end(error),
     };
     const affinity = this.#setting.hasAffinity ? `key ${this.#prng.int(1, 10)}` : undefined;
     const options = { origin: `http://${SERVICE}.muster`, method, path: call.path, affinity };
-    this.#caller.dispatch(options, handler as unknown as Dispatcher.DispatchHandler);
+    this.#caller.dispatch(options, handler);
   }
 
   #onRequest(receiver: Server | Forwarder, path: string, url: string): void {

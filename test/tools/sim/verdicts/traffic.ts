@@ -1,7 +1,7 @@
 /** A service's traffic on virtual time. The callers' pools and meters and the servers' observations are real. Instances and sockets are not. */
 import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
-import { readHeader, ServicePool, TRIAL_PACE, TrafficMeter } from '@muster/calls';
+import { RequestController, readHeader, ServicePool, TRIAL_PACE, TrafficMeter } from '@muster/calls';
 import type { Instance, ReportRow } from '@muster/contract';
 import { createFixedSource } from '@muster/services/testing';
 import type { Dispatcher } from 'undici';
@@ -32,11 +32,6 @@ const ERRORS = {
   abort: createError({ name: 'AbortError' }),
 };
 const HTML = [Buffer.from('content-type'), Buffer.from('text/html')];
-
-type Handler = Pick<
-  Required<Dispatcher.DispatchHandler>,
-  'onConnect' | 'onHeaders' | 'onComplete' | 'onError'
->;
 
 /** What becomes of one call. It takes `times` as long as usual, and `addedMs` more before its headers or, with a slow body, after them. */
 export type Fate = { readonly fault?: Fault | undefined; readonly times?: number; readonly addedMs?: number };
@@ -158,7 +153,7 @@ export class Traffic {
         const operation = operations.find(({ name }) => name === path[1]) as Operation;
         const isUnlucky = readHeader(headers as string[], 'x-unlucky');
         const visitorsFault = isUnlucky ? this.#scenario.audience?.unlucky.fault : undefined;
-        this.#serve(this.#byUrl.get(origin) as Instance, operation, handler as Handler, visitorsFault);
+        this.#serve(this.#byUrl.get(origin) as Instance, operation, handler, visitorsFault);
         return true;
       },
     });
@@ -173,13 +168,14 @@ export class Traffic {
     const timer = this.clock.schedule(timeoutMs, () => abort?.(hangsUp ? ERRORS.abort : ERRORS.timeout));
     const end = () => this.clock.cancel(timer);
     const { headers = null, keepCookie } = this.#beginVisitorsCall?.() ?? {};
-    const onHeaders = (_status: number, response: Buffer[]) => {
-      keepCookie?.(response);
-      return true;
-    };
     pool.dispatch(
       { method, path: `/${name}/${this.prng.int(1, 1000)}`, headers },
-      { onConnect: (given) => (abort = given), onHeaders, onComplete: end, onError: end },
+      {
+        onRequestStart: (controller) => (abort = (reason) => controller.abort(reason)),
+        onResponseStart: ({ rawHeaders }) => keepCookie?.(rawHeaders as Buffer[]),
+        onResponseEnd: end,
+        onResponseError: end,
+      },
     );
   }
 
@@ -199,23 +195,26 @@ export class Traffic {
       this.#ownMeters.get(instance.id)?.recordAnswer(name, isOnTrial, ending, clock.nowMs() - sinceMs);
     };
     this.#serve(instance, operation, {
-      onConnect: (abort) => (timer = clock.schedule(timeoutMs, () => abort(ERRORS.abort))),
-      onHeaders: (given) => Boolean((status = given)),
-      onComplete: () => count(String(status)),
-      onError: (error) => count(error === ERRORS.abort ? 'cancelled' : 'reset'),
+      onRequestStart: (controller) =>
+        (timer = clock.schedule(timeoutMs, () => controller.abort(ERRORS.abort))),
+      onResponseStart: (_, given) => (status = given),
+      onResponseEnd: () => count(String(status)),
+      onResponseError: (_, error) => count(error === ERRORS.abort ? 'cancelled' : 'reset'),
     });
   }
 
-  #serve(instance: Instance, operation: Operation, handler: Handler, visitorsFault?: Fault): void {
+  #serve(
+    instance: Instance,
+    operation: Operation,
+    handler: Dispatcher.DispatchHandler,
+    visitorsFault?: Fault,
+  ): void {
     const { clock, prng, workMs } = this;
     const { fault, times = 1, addedMs = 0 } = this.#scenario.drawFate(instance, operation, visitorsFault);
-    if (fault === 'refuse') return void clock.schedule(1, () => handler.onError(ERRORS.refused));
+    const controller = new RequestController(handler, (reason) => controller.reportError(reason as Error));
+    if (fault === 'refuse') return void clock.schedule(1, () => controller.reportError(ERRORS.refused));
 
-    let isOver = false;
-    handler.onConnect((reason) => {
-      isOver = true;
-      handler.onError(reason as Error);
-    });
+    controller.reportStart();
     if (fault === 'hang') return;
 
     this.pause(instance.id, prng.exponential(workMs));
@@ -225,13 +224,13 @@ export class Traffic {
       operation.medianMs * (this.#scenario.findSlowness?.(instance) ?? 1) * Math.exp(SPREAD * normal);
     const lateMs = (times - 1) * (ownMs + workMs) + (fault === 'slow body' ? 0 : addedMs);
     clock.schedule(queuedMs + ownMs + lateMs, () => {
-      if (isOver) return;
-      if (fault === 'reset') return handler.onError(ERRORS.reset);
+      if (controller.aborted) return;
+      if (fault === 'reset') return controller.reportError(ERRORS.reset);
 
       const headers = this.#scenario.audience ? [...HTML] : [];
-      handler.onHeaders(typeof fault === 'number' ? fault : 200, headers, () => {}, '');
-      if (fault === 'slow body') clock.schedule(addedMs, () => isOver || handler.onComplete(null));
-      else if (fault !== 'stall') handler.onComplete(null);
+      controller.reportHead(typeof fault === 'number' ? fault : 200, headers);
+      if (fault === 'slow body') clock.schedule(addedMs, () => controller.aborted || controller.reportEnd());
+      else if (fault !== 'stall') controller.reportEnd();
     });
   }
 }

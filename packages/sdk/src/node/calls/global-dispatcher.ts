@@ -1,25 +1,29 @@
 /** Hooks service names into the global dispatcher, which every `fetch` of the process uses. */
 
 import type { Off } from '../../core/events.ts';
-import { DISPATCHER_OF_UNDICI_8 } from '../process/private-names.ts';
-import { Agent, Dispatcher, getGlobalDispatcher, setGlobalDispatcher } from '../transport/undici.ts';
+import {
+  Dispatcher,
+  Dispatcher1Wrapper,
+  getGlobalDispatcher,
+  setGlobalDispatcher,
+} from '../transport/undici.ts';
 import { isByName } from './service-names.ts';
 
 type Dispatch = Dispatcher['dispatch'];
 
-/** Captures the current global dispatchers, and routes each handler to the one of its undici generation. */
-function captureGlobalDispatch(): Dispatch {
-  const old = getGlobalDispatcher();
-  const current =
-    (globalThis as { [DISPATCHER_OF_UNDICI_8]?: Dispatcher })[DISPATCHER_OF_UNDICI_8] ?? new Agent();
-  return (options, handler) => (handler.onRequestStart ? current : old).dispatch(options, handler);
+/** Libraries bring their own undici, whose handlers had other methods before version 8. They are translated here, where they enter. */
+export function acceptOlderUndici(dispatch: Dispatch): Dispatch {
+  const translator = new Dispatcher1Wrapper({ dispatch } as Dispatcher);
+  return (options, handler) =>
+    handler.onRequestStart ? dispatch(options, handler) : translator.dispatch(options, handler);
 }
 
 /** Gives requests for `http://<service>.muster/…` to `byName`, and all other requests to the global dispatcher. */
 export function createNameDispatcher(byName: Dispatch): Dispatcher {
-  const others = captureGlobalDispatch();
-  const dispatch: Dispatch = (options, handler) =>
-    (isByName(options.origin) ? byName : others)(options, handler);
+  const others = getGlobalDispatcher();
+  const dispatch = acceptOlderUndici((options, handler) =>
+    isByName(options.origin) ? byName(options, handler) : others.dispatch(options, handler),
+  );
   // Some libraries close any dispatcher that they are given, but this one lives as long as its client.
   const ignore = (...values: unknown[]) => {
     const done = values.find((value) => typeof value === 'function');
@@ -43,10 +47,12 @@ export function installDispatch(dispatch: Dispatch): Off {
   installed.push(entry);
   // All clients share one wrapper. It is installed again if the application has replaced the global dispatcher.
   if (getGlobalDispatcher() !== state.installer) {
-    const others = captureGlobalDispatch();
-    const either: Dispatch = (options, handler) =>
-      ((isByName(options.origin) && installed.at(-1)) || others)(options, handler);
-    state.installer = replaceDispatch(getGlobalDispatcher(), either);
+    const others = getGlobalDispatcher();
+    const either = acceptOlderUndici((options, handler) => {
+      const byName = isByName(options.origin) && installed.at(-1);
+      return byName ? byName(options, handler) : others.dispatch(options, handler);
+    });
+    state.installer = replaceDispatch(others, either);
     setGlobalDispatcher(state.installer);
   }
   return () => {

@@ -14,9 +14,8 @@ import { ROOT_CONTEXT, type Span, type TracerProvider, trace } from '@openteleme
 import { getGlobalDispatcher, setGlobalDispatcher, Agent as UndiciAgent } from '../transport/undici.ts';
 import {
   type Agent,
-  DISPATCHER_OF_UNDICI_7,
-  DISPATCHER_OF_UNDICI_8,
   failRequest,
+  GLOBAL_DISPATCHER,
   IS_READABLE,
   isFromHttps,
   keepCatching,
@@ -73,13 +72,12 @@ test('a stream can say that it is readable', () => {
   assert.equal(isReadable({ [IS_READABLE]: true } as never), true);
 });
 
-test('undici keeps the global dispatchers of both generations', (t) => {
+test('undici keeps the global dispatcher under its symbol', (t) => {
   const before = getGlobalDispatcher();
   t.after(() => setGlobalDispatcher(before));
   const own = new UndiciAgent();
   setGlobalDispatcher(own);
-  for (const key of [DISPATCHER_OF_UNDICI_7, DISPATCHER_OF_UNDICI_8])
-    assert.equal(Reflect.get(globalThis, key), own);
+  assert.equal(Reflect.get(globalThis, GLOBAL_DISPATCHER), own);
 });
 
 test("OpenTelemetry's API publishes its provider, and finds a span under the key", (t) => {

@@ -64,9 +64,8 @@ export const listHandles = (): unknown[] =>
 /** A stream with this property answers `stream.isReadable` itself. */
 export const IS_READABLE = Symbol.for('nodejs.stream.readable');
 
-export const DISPATCHER_OF_UNDICI_7 = Symbol.for('undici.globalDispatcher.1');
-/** undici 8 and Node 26 read this symbol. undici 7 sets it along with its own, but does not read it. */
-export const DISPATCHER_OF_UNDICI_8 = Symbol.for('undici.globalDispatcher.2');
+/** undici and Node's `fetch` keep the global dispatcher here. */
+export const GLOBAL_DISPATCHER = Symbol.for('undici.globalDispatcher.2');
 
 /** All 1.x copies of OpenTelemetry's API share this global, and this key of a context. */
 export const OPEN_TELEMETRY = Symbol.for('opentelemetry.js.api.1');

@@ -76,7 +76,7 @@ function createConnector(current: () => Tls, refusal: Refusal, timeout: number):
     if (!built || (isSecure && !built.isSecure) || !isDeepStrictEqual(tls, built.tls)) {
       // Node would build a context for each attempt, which costs five times as much as one that is refused.
       const secureContext = isSecure ? createSecureContext(tls as SecureContextOptions) : undefined;
-      const options = { ...tls, secureContext, lookup: sharedLookup, timeout };
+      const options = { ...tls, secureContext, lookup: sharedLookup, timeout, allowH2: false };
       built = { tls, isSecure, dial: buildConnector(options as buildConnector.BuildOptions) as Connector };
     }
     return built.dial(to, callback);
@@ -103,6 +103,7 @@ export function createUndiciTransport(
   const connectSocket = inBackground(createConnector(currentTls, refusal, 0));
   const pooled = {
     connect,
+    allowH2: false,
     connections: CONNECTIONS_PER_ENDPOINT,
     keepAliveMaxTimeout: IDLE_MS,
     maxResponseSize: RESPONSE_BYTES_MAX,
@@ -237,11 +238,11 @@ function openSocket(
 ): Socket {
   let connection: Duplex | undefined;
   const dispatch: Dispatcher['dispatch'] = (options, handler) => {
-    const { onUpgrade } = handler;
-    handler.onUpgrade = (status, names, upgraded) => {
+    const { onRequestUpgrade } = handler;
+    handler.onRequestUpgrade = (controller, status, names, upgraded) => {
       trackSocket(upgraded);
       connection = upgraded;
-      onUpgrade?.call(handler, status, names, upgraded);
+      onRequestUpgrade?.call(handler, controller, status, names, upgraded);
     };
     return suppressedAtStart(() => over.dispatch(options, handler));
   };

@@ -7,6 +7,7 @@ export {
   buildConnector,
   Client,
   Dispatcher,
+  Dispatcher1Wrapper,
   errors,
   FormData,
   fetch,

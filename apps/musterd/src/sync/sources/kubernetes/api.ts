@@ -111,6 +111,7 @@ export class Collection {
     const timeoutMs = watchSeconds * 1000 + SILENCE_MS;
     const client = new Client(origin, {
       connect: { ...trustListed(tls), timeout: CONNECT_TIMEOUT_MS, keepAliveInitialDelay: KEEP_ALIVE_MS },
+      allowH2: false,
       headersTimeout: timeoutMs,
       bodyTimeout: timeoutMs,
     });

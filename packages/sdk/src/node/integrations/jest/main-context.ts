@@ -7,30 +7,28 @@ import type { Dispatcher } from 'undici';
 import { MusterError } from '../../../core/errors.ts';
 import { replaceDispatch } from '../../calls/global-dispatcher.ts';
 import { isByName } from '../../calls/service-names.ts';
-import { DISPATCHER_OF_UNDICI_7, DISPATCHER_OF_UNDICI_8 } from '../../process/private-names.ts';
+import { GLOBAL_DISPATCHER } from '../../process/private-names.ts';
 import type { Integration } from '../integration.ts';
 
 const main = runInThisContext('globalThis') as typeof globalThis & Record<symbol, Dispatcher | undefined>;
 
 const inOtherContext: Integration = {
-  /** The main context outlives a test file of Jest's, so it gets its dispatchers back. */
+  /** The main context outlives a test file of Jest's, so it gets its dispatcher back. */
   install({ dispatch }) {
     let isInstalled = true;
-    // Node sets its dispatchers when it first loads a class of `fetch`.
-    const keys = main.Response ? [DISPATCHER_OF_UNDICI_7, DISPATCHER_OF_UNDICI_8] : [];
-    const replaced = keys.flatMap((key) => {
-      const before = main[key];
-      if (!before) return [];
-      main[key] = replaceDispatch(before, (options, handler) =>
-        isInstalled && isByName(options.origin)
-          ? dispatch(options, handler)
-          : before.dispatch(options, handler),
-      );
-      return { key, before, own: main[key] };
-    });
+    // Node sets its dispatcher when it first loads a class of `fetch`.
+    const before = main.Response && main[GLOBAL_DISPATCHER];
+    if (!before) return () => {};
+
+    const own = replaceDispatch(before, (options, handler) =>
+      isInstalled && isByName(options.origin)
+        ? dispatch(options, handler)
+        : before.dispatch(options, handler),
+    );
+    main[GLOBAL_DISPATCHER] = own;
     return () => {
       isInstalled = false;
-      for (const { key, before, own } of replaced) if (main[key] === own) main[key] = before;
+      if (main[GLOBAL_DISPATCHER] === own) main[GLOBAL_DISPATCHER] = before;
     };
   },
   wrapDispatch: (next) => (options, handler) => {
@@ -52,8 +50,7 @@ export const jestContext: Integration = main.Object === Object ? {} : inOtherCon
 
 /** `fetch` would turn an error of this context into text. It gets one of its own, with the same code and the original as its cause. */
 function convertErrors(handler: Dispatcher.DispatchHandler): void {
-  const { onError, onResponseError } = handler;
-  if (onError) handler.onError = (error) => onError.call(handler, toMainContext(error));
+  const { onResponseError } = handler;
   if (onResponseError)
     handler.onResponseError = (controller, error) =>
       onResponseError.call(handler, controller, toMainContext(error));

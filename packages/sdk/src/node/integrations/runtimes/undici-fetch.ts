@@ -55,12 +55,12 @@ class Observed {
   }
 
   dispatch(options: Dispatcher.DispatchOptions, handler: Dispatcher.DispatchHandler): boolean {
-    const { onError } = handler;
+    const { onResponseError } = handler;
     this.#last = handler;
     this.failure = undefined;
-    handler.onError = (error) => {
+    handler.onResponseError = (controller, error) => {
       if (handler === this.#last) this.failure = error;
-      onError?.call(handler, error);
+      onResponseError?.call(handler, controller, error);
     };
     return this.#to.dispatch(options, handler);
   }
