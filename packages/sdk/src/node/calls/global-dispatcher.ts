@@ -11,11 +11,16 @@ import { isByName } from './service-names.ts';
 
 type Dispatch = Dispatcher['dispatch'];
 
-/** Libraries bring their own undici, whose handlers had other methods before version 8. They are translated here, where they enter. */
+/**
+ * Libraries bring their own undici. Before version 8 its handlers had other methods, and it left `dispatcher` in the options, which
+ * version 8 refuses. Such requests are translated here, where they enter.
+ */
 export function acceptOlderUndici(dispatch: Dispatch): Dispatch {
   const translator = new Dispatcher1Wrapper({ dispatch } as Dispatcher);
-  return (options, handler) =>
-    handler.onRequestStart ? dispatch(options, handler) : translator.dispatch(options, handler);
+  return (given, handler) => {
+    const options = 'dispatcher' in given ? { ...given, dispatcher: undefined } : given;
+    return handler.onRequestStart ? dispatch(options, handler) : translator.dispatch(options, handler);
+  };
 }
 
 /** Gives requests for `http://<service>.muster/…` to `byName`, and all other requests to the global dispatcher. */
