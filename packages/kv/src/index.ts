@@ -18,7 +18,6 @@ export {
   changesPermissions,
   decodeCommand,
   encodeCommand,
-  isAct,
   publishedMemberOf,
   revokedLease,
 } from './commands/command-codec.ts';

@@ -148,20 +148,6 @@ describe('a logout', () => {
       assert.equal(await cluster.wait(codeOf(get(m, 'a', options))), 'ok');
     }
   });
-
-  test('names a member that does not know the question, as one of an earlier release does not', async (t) => {
-    const cluster = await cluster3(10);
-    const [leader, outdated] = await split(cluster);
-    const ann = await login(cluster, leader, 'ann');
-    const { memberCalls } = outdated.member as Member;
-    const receive = memberCalls.onRequest.bind(memberCalls);
-    t.mock.method(memberCalls, 'onRequest', (from: bigint, id: number) =>
-      receive(from, id, Uint8Array.of(255)),
-    );
-    const refusal = await cluster.wait(leader.api.logout(ann).catch((error) => error));
-    assert.match(`${refusal.code} ${refusal.detail}`, /^NOT_CAPABLE the member .* runs an earlier release/);
-    assert.equal(await cluster.wait(codeOf(get(leader, 'a', ann))), 'INVALID_AUTH_TOKEN');
-  });
 });
 
 test('a flood of logins shares a token', async () => {

@@ -165,8 +165,6 @@ export type NetworkOptions = { loss: number; delayMs: number; duplicate: number 
 
 /** Links between members with loss, delay, duplication and cuts. */
 export class SimNetwork {
-  /** These members speak only the first version of the peer protocol. */
-  readonly older = new Set<NodeId>();
   readonly options: NetworkOptions = { loss: 0, delayMs: 1, duplicate: 0 };
   readonly #clock: Clock;
   readonly #prng: Prng;
@@ -311,11 +309,6 @@ export class SimTransport implements PeerTransport {
 
   connectedForMs(peer: NodeId): number | undefined {
     return this.#network.up(this.id, peer) ? 10_000 : undefined;
-  }
-
-  getProtocol(peer: NodeId): number | undefined {
-    if (!this.#network.up(this.id, peer)) return undefined;
-    return [this.id, peer].some((id) => this.#network.older.has(id)) ? 1 : 2;
   }
 
   close(done: () => void): void {

@@ -39,8 +39,8 @@ function read(stream: Uint8Array, cuts: readonly number[], maxBytes = MAX): Fram
 
 const hello: Hello = {
   processId: 3n,
-  versionMin: 1,
-  versionMax: 1,
+  versionMin: 2,
+  versionMax: 2,
   kind: 'messages',
   clusterId: 5n,
   from: 1n,
@@ -123,8 +123,9 @@ describe('the handshake', () => {
     assert.equal(refusal({}), undefined);
     assert.match(
       refusal({ versionMin: 7, versionMax: 8 })?.reason ?? '',
-      /speaks peer protocol 7 to 8, this member speaks 1 to 2/,
+      /speaks peer protocol 7 to 8, this member speaks 2 to 2/,
     );
+    assert.match(refusal({ versionMin: 1, versionMax: 1 })?.reason ?? '', /upgrade the older one/);
     assert.match(
       refusal({ clusterId: 6n })?.reason ?? '',
       /cluster ID mismatch: the caller's is 6, this member's is 5/,

@@ -7,10 +7,10 @@ import { PEER_LIMITS } from './limits.ts';
 
 /**
  * The newest and the oldest supported version of the peer protocol. Two members connect if their ranges overlap.
- * Version 2 adds the command `act` to the log.
+ * A release speaks the version of the release before it, and none that is older.
  */
 export const PROTOCOL_VERSION = 2;
-export const PROTOCOL_VERSION_MIN = 1;
+export const PROTOCOL_VERSION_MIN = 2;
 
 export const MAGIC = 0x5253_554d; // "MUSR"
 
@@ -185,7 +185,7 @@ export function findRefusal(
   if (hello.versionMin > PROTOCOL_VERSION || hello.versionMax < PROTOCOL_VERSION_MIN) {
     const theirs = `${hello.versionMin} to ${hello.versionMax}`;
     const ours = `${PROTOCOL_VERSION_MIN} to ${PROTOCOL_VERSION}`;
-    const reason = `member ${idText(hello.from)} speaks peer protocol ${theirs}, this member speaks ${ours}`;
+    const reason = `member ${idText(hello.from)} speaks peer protocol ${theirs}, this member speaks ${ours}: upgrade the older one, and skip no release`;
     return { code: 'protocol-version', reason };
   }
   if (hello.clusterId !== self.clusterId) {

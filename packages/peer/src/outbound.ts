@@ -42,7 +42,6 @@ type State =
       readonly sinceMs: number;
       readonly queue: Queue;
       readonly processId: bigint;
-      readonly protocol: number;
     }
   | { readonly at: 'closed' };
 
@@ -112,10 +111,6 @@ export class Outbound {
   /** The process that answers at the peer's URL, if one does. */
   get processId(): bigint | undefined {
     return this.#state.at === 'up' ? this.#state.processId : undefined;
-  }
-
-  get protocol(): number | undefined {
-    return this.#state.at === 'up' ? this.#state.protocol : undefined;
   }
 
   get connectedForMs(): number | undefined {
@@ -322,8 +317,8 @@ export class Outbound {
     link.trust();
     const batch = new ByteWriter({ pooling: true });
     const queue: Queue = { bytes: 0, messages: 0, batch, batchMessages: 0, flushing: false };
-    const { processId, version: protocol } = welcome;
-    this.#state = { at: 'up', url, link, sinceMs: clock.nowMs(), queue, processId, protocol };
+    const { processId } = welcome;
+    this.#state = { at: 'up', url, link, sinceMs: clock.nowMs(), queue, processId };
     this.#problem = '';
     log.info({ peer: idText(this.peer), version: welcome.serverVersion }, 'connected to peer');
     this.#report('connected');

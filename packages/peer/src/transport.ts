@@ -184,10 +184,6 @@ export class TcpPeerTransport implements PeerTransport {
     return this.#outbound.get(peer)?.connectedForMs;
   }
 
-  getProtocol(peer: NodeId): number | undefined {
-    return this.#outbound.get(peer)?.protocol;
-  }
-
   /** Sends a goodbye to every peer. No events are emitted afterwards. */
   close(done: () => void): void {
     assert(!this.#closed, 'closed twice');

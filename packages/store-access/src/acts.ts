@@ -1,5 +1,5 @@
 /** Performs an act on any store: in one log entry where that is possible, and otherwise with etcd's calls. */
-import { ifModRevision, KvError, unless } from '@muster/contract';
+import { ifModRevision, KvError } from '@muster/contract';
 import type { ActRequest, ActResult, CallOptions, EtcdApi, RequestOp, WithHeader } from '@muster/kv';
 import { isImplicitLease, revokeGranted, revokeUnused } from './implicit-leases.ts';
 import type { StoreContext } from './store-context.ts';
@@ -21,9 +21,9 @@ export async function performAct(
   onWritten?: OnWritten,
 ): Promise<WithHeader<ActResult>> {
   const { api } = store;
-  const atOnce = api.act && (await unless('UNIMPLEMENTED', api.act(act, call)));
-  if (!atOnce) return performInSteps(store, act, call, onWritten);
+  if (!api.act) return performInSteps(store, act, call, onWritten);
 
+  const atOnce = await api.act(act, call);
   // A deletion has a revision of its own, which is the last.
   if (atOnce.succeeded) onWritten?.(act.thenDelete ? atOnce.revision - 1 : atOnce.revision);
   return atOnce;

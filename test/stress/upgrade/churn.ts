@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { InstanceList } from '@muster/contract';
-import { post } from '../../support/etcd-json.ts';
 import { type Faults, note } from '../../support/journal.ts';
 
 const PAUSE_MS = 20;
@@ -69,16 +68,4 @@ export function startChurn(memberUrls: readonly string[], faults: Faults, signal
       if (lost.length > 0) faults.add('acts', `these are lost at ${server}: ${lost.map(([id]) => id)}`);
     }
   };
-}
-
-/** Whether a member writes acts. Only an act makes two revisions with one entry, and without acts many entries make none. */
-export async function writesActs(server: string): Promise<boolean> {
-  const readSurplus = async () => {
-    type Status = { header: { revision: string }; raftAppliedIndex: string };
-    const { header, raftAppliedIndex } = (await post(server, '/v3/maintenance/status', {})) as Status;
-    return Number(header.revision) - Number(raftAppliedIndex);
-  };
-  const before = await readSurplus();
-  for (let i = 0; i < 20; i++) await live(`${server}/v1/services/probe/instances/${i}`, false);
-  return (await readSurplus()) > before;
 }

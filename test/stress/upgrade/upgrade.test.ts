@@ -8,12 +8,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Rollout, Rules, Traffic } from '@muster/contract';
 import { Faults, note } from '../../support/journal.ts';
 import { RULES, VERSIONS } from './calls.ts';
-import { startChurn, writesActs } from './churn.ts';
+import { startChurn } from './churn.ts';
 import { Fleet, type Slot } from './fleet.ts';
 import { installRelease, type Release, THIS_BUILD } from './releases.ts';
 
 /** The earlier release, with which this build must work. After a release, name its commit here. */
-const EARLIER_COMMIT = process.env.UPGRADE_FROM ?? '4a030255';
+const EARLIER_COMMIT = process.env.UPGRADE_FROM ?? '28890b87';
 /** The first step outlasts the test, so any change of the rollout is a fault. */
 const ROLLOUT = { version: VERSIONS.canary, steps: [25, 50], every: 86_400 };
 const REPORTS = { everyMs: 500, withinMs: 30_000 };
@@ -113,7 +113,6 @@ test(`a fleet goes from ${EARLIER_COMMIT} to this build and back, under calls an
   };
   const order = [...members, gateway, proxy, ...instances, ...clients];
   await replace(order, THIS_BUILD);
-  for (const url of fleet.memberUrls) if (!(await writesActs(url))) faults.add(url, 'it writes no acts');
   await replace(order.toReversed(), earlier);
   await endChurn();
 

@@ -1,4 +1,4 @@
-/** Acts, which do several things in one log entry, and the members of earlier releases that cannot read them. */
+/** Acts, which do several things in one log entry. */
 import type { Planted } from './planted.ts';
 
 const APPLIER = 'packages/kv/src/state-machine/applier.ts';
@@ -56,20 +56,5 @@ export const ACTS: readonly Planted[] = [
       },
     ],
     oracle: ['store-hash'],
-  },
-  {
-    id: 'act-sent-to-an-earlier-release',
-    what: 'A member that has gone back to an earlier release is sent the acts that it has missed.',
-    source:
-      'Zhang et al., "Understanding and Detecting Software Upgrade Failures in Distributed Systems" (SOSP 2021)',
-    edits: [
-      {
-        file: 'packages/member/src/replication/older-peers.ts',
-        find: '    if (at < 0) return false;\n',
-        replace: '    return false;\n',
-      },
-    ],
-    oracle: ['fatal'],
-    options: ['--workloads', 'acts,caretaker', '--faults', 'goBack,rollingRestart'],
   },
 ];

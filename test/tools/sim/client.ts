@@ -20,7 +20,6 @@ const WITHOUT_EFFECT = new Set<string>([
   'FUTURE_REVISION',
   'TOO_MANY_REQUESTS',
   'LEARNER_UNSUPPORTED',
-  'UNIMPLEMENTED',
 ]);
 
 /** A client somewhere on the network: its calls take time to arrive, and their answers may be lost with a member. */

@@ -6,7 +6,6 @@ import { isInstanceKey } from '@muster/services';
 import { SALT_BYTES } from '../../../packages/disk/src/wal/record.ts';
 import { simAuth } from '../../../packages/member/test/sim-auth.ts';
 import { slowScheduler } from '../../../packages/member/test/slow-scheduler.ts';
-import { PROTOCOL_VERSION } from '../../../packages/peer/src/handshake.ts';
 import { GroupInvariants } from '../../../packages/raft/test/invariants.ts';
 import { History } from './history.ts';
 import { SimNetwork } from './network.ts';
@@ -36,8 +35,6 @@ export class SimCluster {
   readonly nodes: SimNode[] = [];
   /** All machines, including those of removed members. */
   readonly machines: SimNode[] = [];
-  /** The next member that joins is of the earlier release. */
-  joinsOlder = false;
   readonly roster: Roster;
   readonly timeline: Timeline;
   readonly invariants = new GroupInvariants();
@@ -164,8 +161,6 @@ export class SimCluster {
   join(id: bigint): void {
     if (this.node(id)) return;
     const node = this.#addNode(id, false);
-    node.startsOlder = this.joinsOlder;
-    this.joinsOlder = false;
     this.start(node);
   }
 
@@ -234,14 +229,12 @@ export class SimCluster {
     const { scheduler, network, settings } = this;
     const transport = new SimTransport({
       id: node.id,
-      protocol: node.startsOlder ? 1 : PROTOCOL_VERSION,
       process,
       network,
       scheduler,
       snapshots,
       snapshotsOf: (id) => this.node(id)?.life?.snapshots,
     });
-    node.startsOlder = false;
     const limits = settings.limits[node.lives % settings.limits.length] ?? {};
     let term = 0;
     const member = new Member({

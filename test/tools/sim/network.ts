@@ -135,12 +135,6 @@ export class SimNetwork {
     return pair.up ? this.#scheduler.now - pair.sinceMs : undefined;
   }
 
-  /** Returns the version that both speak, while they are connected. */
-  getProtocol(a: bigint, b: bigint): number | undefined {
-    const [one, other] = [this.#transports.get(a), this.#transports.get(b)];
-    return one && other && this.#pair(a, b).up ? Math.min(one.protocol, other.protocol) : undefined;
-  }
-
   /** Whether nothing stands between the two now. */
   reaches(from: bigint, to: bigint): boolean {
     return this.#transports.has(to) && this.#pair(from, to).up && !this.#link(from, to).cut;

@@ -38,8 +38,6 @@ export class SimNode {
   gone = false;
   /** It would not start with what is left: an operator has to replace the member. */
   refused = false;
-  /** Its next process speaks only the first version of the peer protocol. */
-  startsOlder = false;
   /** Raft's configuration as it was last seen here. */
   conf: ConfState | undefined;
 

@@ -1,25 +1,16 @@
-import { isAct, type MemberInfo } from '@muster/kv';
+import type { MemberInfo } from '@muster/kv';
 import type { PeerEvent, PeerMessage, PeerTransport } from '@muster/member';
 import type { Message } from '@muster/raft';
 import type { SimNetwork } from './network.ts';
 import type { SimProcess } from './process.ts';
 import type { Scheduler } from './scheduler.ts';
 import type { SimSnapshots } from './storage.ts';
-import { Violation } from './violation.ts';
 
 type SnapshotMessage = Message & { readonly type: 'snapshot' };
-
-function bringsAct(event: PeerEvent): boolean {
-  if (event.type !== 'message' || event.message.type !== 'raft') return false;
-  const { message } = event.message;
-  return 'entries' in message && message.entries.some(({ type, data }) => type !== 'config' && isAct(data));
-}
 
 /** One process's end of the network. */
 export class SimTransport implements PeerTransport {
   readonly id: bigint;
-  /** The newest version of the peer protocol that this process speaks. */
-  readonly protocol: number;
   readonly process: SimProcess;
   removed: ReadonlySet<bigint> = new Set();
   readonly #network: SimNetwork;
@@ -31,7 +22,6 @@ export class SimTransport implements PeerTransport {
 
   constructor(options: {
     readonly id: bigint;
-    readonly protocol: number;
     readonly process: SimProcess;
     readonly network: SimNetwork;
     readonly scheduler: Scheduler;
@@ -39,7 +29,6 @@ export class SimTransport implements PeerTransport {
     readonly snapshotsOf: (id: bigint) => SimSnapshots | undefined;
   }) {
     this.id = options.id;
-    this.protocol = options.protocol;
     this.process = options.process;
     this.#network = options.network;
     this.#scheduler = options.scheduler;
@@ -64,11 +53,7 @@ export class SimTransport implements PeerTransport {
   }
 
   deliver(event: PeerEvent): void {
-    this.process.run(() => {
-      if (this.protocol === 1 && bringsAct(event))
-        throw new Violation('fatal', `m${this.id} has an earlier release, and was sent an act`);
-      this.#handler?.(event);
-    });
+    this.process.run(() => this.#handler?.(event));
   }
 
   send(to: bigint, message: PeerMessage): boolean {
@@ -103,10 +88,6 @@ export class SimTransport implements PeerTransport {
 
   connectedForMs(peer: bigint): number | undefined {
     return this.#network.connectedForMs(this.id, peer);
-  }
-
-  getProtocol(peer: bigint): number | undefined {
-    return this.#network.getProtocol(this.id, peer);
   }
 
   close(done: () => void): void {

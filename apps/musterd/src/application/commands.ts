@@ -88,15 +88,15 @@ A job runs again, and the command exits with the job's status. A stopped service
   },
 };
 
-/** Acts on one service after the other, and fails afterwards if that has cut connections. An `up` of an earlier release reports none. */
+/** Acts on one service after the other, and fails afterwards if that has cut connections. */
 async function actOnEach(
   keys: readonly string[],
   lane: string,
   outcome: string,
-  act: (path: string, key: string) => Promise<string[] | null>,
+  act: (path: string, key: string) => Promise<string[]>,
 ): Promise<void> {
   const cut: string[] = [];
-  for (const key of keys) cut.push(...((await act(await findUp(key, lane), key)) ?? []));
+  for (const key of keys) cut.push(...(await act(await findUp(key, lane), key)));
   if (cut.length > 0) throw new Failure(`${outcome}, but ${describeCut(cut)}`);
 }
 

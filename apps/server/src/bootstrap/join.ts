@@ -39,7 +39,7 @@ async function matched(config: Config, info: ClusterInfo): Promise<Membership | 
   if (!speaksWith(info)) {
     return new StartRefused(
       `incompatible with current running cluster: its member of version ${info.serverVersion} speaks peer protocol ` +
-        `${info.versionMin} to ${info.versionMax}`,
+        `${info.versionMin} to ${info.versionMax}. Upgrade the older side, and skip no release`,
     );
   }
   const invalid = (why: string) => new StartRefused(`error validating peerURLs ${clusterText(info)}: ${why}`);

@@ -93,11 +93,6 @@ export function revokedLease(bytes: Uint8Array): bigint | undefined {
   return kind === 'act' ? readRelease(reader) : reader.i64();
 }
 
-/** Whether an encoded command is an act, at which a member of an earlier release would stop. */
-export function isAct(bytes: Uint8Array): boolean {
-  return peekKind(bytes) === 'act';
-}
-
 /** Returns the member whose name and client URLs an encoded command publishes, if it is of that kind. */
 export function publishedMemberOf(bytes: Uint8Array): bigint | undefined {
   if (peekKind(bytes) !== 'memberAttributes') return undefined;

@@ -5,7 +5,7 @@ import { expectMarks } from '@muster/base/testing';
 import { ifModRevision } from '@muster/contract';
 import { Harness } from '../../test/store-harness.ts';
 import type { ActRequest, Event, KeyWrite } from '../api/types.ts';
-import { decodeCommand, encodeCommand, isAct, revokedLease } from '../commands/command-codec.ts';
+import { decodeCommand, encodeCommand, revokedLease } from '../commands/command-codec.ts';
 import type { Command } from '../commands/commands.ts';
 
 const KEY = utf8('a/1');
@@ -123,6 +123,6 @@ test('the bytes of an act show its kind and the lease that it releases', () => {
   const command: Command = { type: 'act', act: request, incarnation: 5 };
   const bytes = encodeCommand({ member: 1n, sequence: 300 }, command, { username: 'ann', authRevision: 3 });
   assert.deepEqual(decodeCommand(bytes).command, command);
-  assert.deepEqual([isAct(bytes), revokedLease(bytes)], [true, -7n]);
+  assert.equal(revokedLease(bytes), -7n);
   assert.equal(revokedLease(encodeCommand({ member: 1n, sequence: 1 }, REGISTER)), undefined);
 });

@@ -53,8 +53,7 @@ export function clusterService(calls: Calls) {
       const isLearner = request.isLearner ?? false;
       const id = newMemberId(member, peerUrls);
       const command = { type: 'memberAdd', id, peerUrls, isLearner, learnersMax } as const;
-      const add = () => change(command, options, (view) => checkAdd(view, isLearner));
-      const response = await member.olderPeers.duringAddition(add);
+      const response = await change(command, options, (view) => checkAdd(view, isLearner));
       const added = response.members.find((each) => each.id === id);
       if (!added) throw new KvError('INTERNAL', { detail: 'the added member is missing from the list' });
       return { member: added, ...response };

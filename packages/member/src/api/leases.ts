@@ -28,8 +28,6 @@ const CHECKED_KEYS = 256;
 /** A list of more leases than this needs a permit. */
 const SHORT_LIST_LEASES = 1024;
 
-const NO_ACTS = new KvError('UNIMPLEMENTED', { detail: 'not all members are known to read acts' });
-
 /**
  * etcd's Lease service, and the acts that join grants and revokes to writes. These go through the log; the leader's `Lessor` answers
  * for renewals and time.
@@ -55,7 +53,6 @@ export function leaseService(calls: Calls) {
 
     /** Needs the permissions of a transaction on the same keys. */
     async act(request, options = {}) {
-      if (!member.olderPeers.allowActs) throw NO_ACTS;
       if (request.grant && eviction.isFull) await eviction.makeRoom(options);
       const command = buildAct(member, request);
       return calls.withHeader((await calls.write(command, options, 'act')).act);

@@ -1,6 +1,6 @@
 import { abortedWhen, getClientAddress, LIMITS, Limiter } from '@muster/admission';
 import { EMPTY_BYTES, sleep } from '@muster/base';
-import { idToHex, KvError, LOGOUTS_ROLE, NO_PASSWORD_LOGIN, unless } from '@muster/contract';
+import { KvError, LOGOUTS_ROLE, NO_PASSWORD_LOGIN, unless } from '@muster/contract';
 import type { CallOptions, Command } from '@muster/kv';
 import { toLogoutRecord } from '../apply/ended-logins.ts';
 import { SIMPLE_TOKEN } from '../apply/simple-tokens.ts';
@@ -13,9 +13,6 @@ const PAUSE_MS = 50;
 
 const SIGNED =
   'a signed token cannot be ended: it stays valid until it expires, and its watches until its user gets a new password';
-
-/** What a member says of a token. An `outdated` one runs a release without logouts. */
-type Holding = 'held' | 'unknown' | 'outdated';
 
 /** Ends simple tokens on all members. */
 export class Logouts {
@@ -52,27 +49,17 @@ export class Logouts {
   async #end(token: string): Promise<void> {
     const { machine, clock } = this.#calls.member;
     await sleep(clock, PAUSE_MS);
-    const members = machine.members();
-    const holdings = await Promise.all(members.map(({ id }) => this.#ask(id, token)));
-    const isHeld = holdings.includes('held');
-    if (isHeld) await this.#record(token);
-
-    const outdated = members[holdings.indexOf('outdated')];
-    if (outdated) {
-      const name = outdated.name || idToHex(outdated.id);
-      const detail = `the member ${name} runs an earlier release, and accepts the token until it expires: upgrade that member`;
-      throw new KvError('NOT_CAPABLE', { detail });
-    }
-    if (!isHeld) throw new KvError('INVALID_AUTH_TOKEN');
+    const holdings = await Promise.all(machine.members().map(({ id }) => this.#isHeldBy(id, token)));
+    if (!holdings.includes(true)) throw new KvError('INVALID_AUTH_TOKEN');
+    await this.#record(token);
   }
 
   /** A member that is away learns of the logout from the log. */
-  #ask(id: bigint, token: string): Promise<Holding> {
+  #isHeldBy(id: bigint, token: string): Promise<boolean> {
     const { memberCalls, options } = this.#calls.member;
     return new Promise((resolve) =>
-      memberCalls.callPeer(id, { type: 'holdsToken', token }, options.electionMs, (answer, error) => {
-        if (error?.code === 'BAD_REQUEST') resolve('outdated');
-        else resolve(answer?.type === 'holdsToken' && answer.isHeld ? 'held' : 'unknown');
+      memberCalls.callPeer(id, { type: 'holdsToken', token }, options.electionMs, (answer) => {
+        resolve(answer?.type === 'holdsToken' && answer.isHeld);
       }),
     );
   }

@@ -1,6 +1,6 @@
 /**
  * A login by password ends with a new password, with its user, or with a logout. A logout is recorded as a permission of
- * `LOGOUTS_ROLE`. That takes no command of its own, so a member of an earlier release applies it too, and like every change of
+ * `LOGOUTS_ROLE`. That takes no command of its own, and like every change of
  * permissions it keeps a member that lags from serving the token's reads and writes.
  */
 import { utf8, utf8Text } from '@muster/base';

@@ -88,8 +88,6 @@ export interface PeerTransport {
   sendSnapshot(to: NodeId, message: SnapshotMessage, name: string, done: (error?: Error) => void): void;
   /** Milliseconds since the connection came up, or `undefined` when it is down. */
   connectedForMs(peer: NodeId): number | undefined;
-  /** The version of the peer protocol that the connection speaks, or `undefined` when it is down. */
-  getProtocol(peer: NodeId): number | undefined;
   close(done: () => void): void;
 }
 

@@ -15,8 +15,7 @@ import { Membership } from '../membership/membership.ts';
 import { Publisher } from '../membership/publisher.ts';
 import { DiskStalls } from '../replication/disk-stalls.ts';
 import { LeadershipTransfer } from '../replication/leadership-transfer.ts';
-import { compactLog, dropLogUpTo } from '../replication/log-compaction.ts';
-import { OlderPeers } from '../replication/older-peers.ts';
+import { compactLog } from '../replication/log-compaction.ts';
 import { Persister } from '../replication/persister.ts';
 import { recover } from '../replication/recovery.ts';
 import { SnapshotSender } from '../replication/snapshot-sender.ts';
@@ -47,7 +46,6 @@ export class Member extends MemberState {
   readonly publisher: Publisher = new Publisher(this);
   readonly watchdog: LeaderWatchdog = new LeaderWatchdog(this);
   readonly epoch: StoreEpoch = new StoreEpoch(this);
-  readonly olderPeers: OlderPeers = new OlderPeers(this);
   readonly persister: Persister = new Persister(this);
   readonly snapshotSender: SnapshotSender = new SnapshotSender(this);
   readonly applyLoop: ApplyLoop = new ApplyLoop(this);
@@ -136,7 +134,6 @@ export class Member extends MemberState {
     if (!applyLoop.busy && this.compactions.step()) this.wake();
     if (this.soft.leader !== NONE && proposer.hasRoom) this.wake();
     compactLog(this);
-    dropLogUpTo(this, this.olderPeers.unreadableIndex);
   }
 
   #onReady(ready: Ready): void {

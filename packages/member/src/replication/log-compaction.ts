@@ -30,7 +30,7 @@ export function compactLog(member: MemberState & { readonly snapshotSender: Snap
 }
 
 /** Drops the entries up to `index`, provided that the engine has flushed them. */
-export function dropLogUpTo({ memoryLog: log, engine, options }: MemberState, index: number): void {
+function dropLogUpTo({ memoryLog: log, engine, options }: MemberState, index: number): void {
   if (index <= log.compactedIndex || index > engine.flushedTag) return;
   const term = log.term(index);
   if (term === undefined) return;

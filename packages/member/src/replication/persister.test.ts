@@ -17,10 +17,7 @@ const ready = (number: number, mustPersist: boolean): Ready => ({
 function persisting(wal: Wal, onPersisted: (number: number) => void) {
   const sent: Message[] = [];
   const send = (_to: bigint, each: PeerMessage) => each.type === 'raft' && sent.push(each.message) > 0;
-  const member = standIn(
-    { wal, transport: { send } },
-    { raft: { onPersisted }, olderPeers: { withholds: () => false } },
-  );
+  const member = standIn({ wal, transport: { send } }, { raft: { onPersisted } });
   return { member, sent, persister: new Persister(member) };
 }
 

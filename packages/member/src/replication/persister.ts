@@ -2,7 +2,6 @@ import { assert, mark } from '@muster/base';
 import type { Message, Ready } from '@muster/raft';
 import type { WalBatch, WalError } from '../host/ports.ts';
 import type { Requesting } from '../requests/requests.ts';
-import type { OlderPeers } from './older-peers.ts';
 import type { SnapshotSender } from './snapshot-sender.ts';
 
 /** This many messages are kept while the disk is full. Older ones are dropped, which raft tolerates. */
@@ -16,7 +15,6 @@ type Job = {
 };
 type PersistingMember = Requesting & {
   readonly snapshotSender: SnapshotSender;
-  readonly olderPeers: OlderPeers;
 };
 
 /**
@@ -64,13 +62,10 @@ export class Persister {
   }
 
   #send(messages: readonly Message[]): void {
-    const { snapshotSender, olderPeers, options, raft, proposer } = this.#member;
+    const { snapshotSender, options, raft, proposer } = this.#member;
     for (const message of messages) {
       if (message.type === 'snapshot') snapshotSender.send(message);
-      else if (
-        olderPeers.withholds(message) ||
-        !options.transport.send(message.to, { type: 'raft', message })
-      ) {
+      else if (!options.transport.send(message.to, { type: 'raft', message })) {
         if (message.type === 'append') raft.reportUnreachable(message.to);
         if (message.type === 'propose') proposer.onUnsent(message.context);
       }

@@ -10,11 +10,12 @@ import { startRecording } from '../../test/recording-server.ts';
 const A = { ns: 'default', service: 'orders', id: 'a' };
 const CALL = { source: '10.0.0.9' };
 
-async function setup(t: TestContext, isMixed = false) {
+async function setup(t: TestContext, isInSteps = false) {
   const cluster = new SimCluster(3, 1);
-  if (isMixed) cluster.network.older.add(3n);
   await cluster.wait(put(cluster.members[0] as SimMember, 'first', ''));
   await cluster.run(500);
+  // Behind a stand-alone gateway, the store has no acts.
+  if (isInSteps) for (const { api } of cluster.members) Reflect.deleteProperty(api as LocalApi, 'act');
   const start = (m: SimMember) => {
     const server = startRecording(m, new Prng(1), { isMember: true, eventLimit: 0 });
     t.after(() => server.registry.close());
@@ -24,8 +25,8 @@ async function setup(t: TestContext, isMixed = false) {
 }
 
 /** Takes an instance through its life, and returns what each act has cost and what the store's watchers and the log have seen. */
-async function live(t: TestContext, isMixed: boolean) {
-  const { cluster, leader, start } = await setup(t, isMixed);
+async function live(t: TestContext, isInSteps: boolean) {
+  const { cluster, leader, start } = await setup(t, isInSteps);
   const { registry, lines } = start(leader);
   const member = leader.member ?? assert.fail();
   const seen: string[] = [];
@@ -132,10 +133,9 @@ test('a deregistration that loses every race against updates still drains the in
 });
 
 test('a deregistration in steps is audited although its deletion fails', async (t) => {
-  const { cluster, leader, start } = await setup(t);
+  const { cluster, leader, start } = await setup(t, true);
   const api = leader.api as LocalApi;
   const { txn } = api;
-  t.mock.method(api, 'act', () => Promise.reject(new KvError('UNIMPLEMENTED')));
   t.mock.method(api, 'txn', (...[request, call]: Parameters<typeof txn>) =>
     request.success[0]?.type === 'deleteRange' ? Promise.reject(new KvError('TIMEOUT')) : txn(request, call),
   );

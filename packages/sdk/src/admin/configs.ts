@@ -103,7 +103,6 @@ function change(request: ApiRequest, options: ChangeOptions & Conditions): ApiRe
       ifVersion,
     },
     headers: { ...toConditions(ifMatch, ifNoneMatch), ...(wait !== 'offer' && { prefer }) },
-    needs: { ifVersion: 'essential', ...request.needs },
     timeout: CONFIG_OFFER_TIMEOUT_MS + waitMs,
     ...(wait === undefined && { outcome: 'follow' }),
     ...(waitMs > 0 && { outcome: 'check' }),
@@ -171,8 +170,7 @@ export const configs = {
    */
   apply(body: ConfigApply, options: ChangeOptions & Omit<Layer, 'name'> = {}): ApiRequest<ConfigRollout> {
     const query = { ns: options.ns, lane: options.lane };
-    const needs = { owner: 'optional', names: 'implied', namespaces: 'implied' } as const;
-    return change({ method: 'POST', path: '/v1/configs', query, body, needs }, options);
+    return change({ method: 'POST', path: '/v1/configs', query, body }, options);
   },
 
   /** Deletes one layer. Readers are asked first, as for any change. */
@@ -185,7 +183,7 @@ export const configs = {
       } = {},
   ): ApiRequest<ConfigRollout> {
     const request = locate(layer, '', { purge: options.purge });
-    return change({ method: 'DELETE', ...request, needs: { purge: 'essential' } }, options);
+    return change({ method: 'DELETE', ...request }, options);
   },
 
   /** Lists the versions of one layer, newest first. */

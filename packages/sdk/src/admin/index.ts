@@ -22,7 +22,6 @@ import {
   type Traffic,
   type TrafficBy,
 } from '@muster/contract';
-import { listInstanceNeeds } from '../transport/optional-fields.ts';
 import type { ApiRequest } from './request.ts';
 
 export { configs } from './configs.ts';
@@ -73,7 +72,7 @@ export function clearOverride(instance: InstanceName, field?: 'status'): ApiRequ
 
 /** Registers an instance once, and renews nothing, which suits a permanent instance. The status is 201 if the instance is new. */
 export function putInstance(instance: InstanceName, body: InstancePut): ApiRequest<RegistrationResult> {
-  return { method: 'PUT', ...locateInstance(instance), body, needs: listInstanceNeeds() };
+  return { method: 'PUT', ...locateInstance(instance), body };
 }
 
 /**
@@ -192,7 +191,6 @@ export function putRules(service: ServiceName, body: Rules): ApiRequest<Rules> {
     method: 'PUT',
     ...locate(service, 'rules'),
     body,
-    needs: { affinity: 'optional', canary: 'optional' },
   };
 }
 
@@ -210,7 +208,6 @@ export function startRollout(service: ServiceName, body: RolloutStart): ApiReque
     method: 'POST',
     ...locate(service, 'rollout'),
     body,
-    needs: { deadline: 'optional', accept: 'optional' },
   };
 }
 
@@ -226,7 +223,7 @@ type LanesQuery = InNamespace & {
 
 /** Lists the instances in lanes, and whether the namespace allows lanes. `traffic` adds `calls` and `lastReached` to each instance. */
 export function listLanes(query: LanesQuery = {}): ApiRequest<Lanes> {
-  return { path: '/v1/lanes', query, needs: { traffic: 'implied' } };
+  return { path: '/v1/lanes', query };
 }
 
 /** Allows or forbids lanes in a namespace. */

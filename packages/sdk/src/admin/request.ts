@@ -5,11 +5,11 @@ import type { Client } from '../client.ts';
 import { durationMs } from '../core/duration.ts';
 import { MusterError } from '../core/errors.ts';
 import { checkOptions, omitUndefined } from '../core/options.ts';
-import { explainUnknownPath, type FieldNeeds, omitUnknownFields } from '../transport/optional-fields.ts';
 import { CALL_OPTIONS, type CallOptions, parseJsonBody } from '../transport/rest-client.ts';
 import type { HttpRequest, HttpResponse } from '../transport/transport.ts';
 import { SOCKET_CONTEXTS } from '../watch/socket-context.ts';
 import { awaitChange, findGoal, requireSuccess, toPoll } from './config-change.ts';
+import { explainUnknownPath } from './unknown-path.ts';
 
 /** Parameters that are `undefined` are left out, and a list repeats its parameter. */
 export type Query = Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
@@ -34,8 +34,6 @@ export type ApiRequest<T = unknown> = {
   readonly timeout?: number;
   /** The server holds the request until something changes, so a late response is no reason to ask another member. Default: false. */
   readonly isLongPoll?: boolean;
-  /** Says which fields are left out if an older server does not offer them. By default that server's refusal stands. */
-  readonly needs?: FieldNeeds;
   /**
    * The response is a change of a configuration, and `send` rejects unless every reader has it. With `follow` it first waits for the
    * change's end. By default the response is returned as it is.
@@ -89,7 +87,7 @@ export async function send<T>(
   } = {},
 ): Promise<ApiResponse<T>> {
   checkOptions('send', options, { retry: 1, ...CALL_OPTIONS });
-  const { restClient, warnings, clock } = SOCKET_CONTEXTS.get(client) ?? {};
+  const { restClient, clock } = SOCKET_CONTEXTS.get(client) ?? {};
   if (!restClient || !clock) throw new MusterError('BAD_REQUEST', 'expected a client from connect()');
   const startMs = clock.nowMs();
   const encoded = encodeRequest(request);
@@ -97,7 +95,6 @@ export async function send<T>(
   const method = encoded.method as Exclude<typeof encoded.method, 'PUT'>;
   const repeat = method === 'GET' ? 'safe' : 'once';
   const isSingleAttempt = options.retry === false;
-  const amend = request.needs && omitUnknownFields(request.needs, { restClient, warnings });
   const { isLongPoll, timeout } = request;
   const spec = {
     ...encoded,
@@ -105,7 +102,6 @@ export async function send<T>(
     repeat,
     isSingleAttempt,
     isLongPoll,
-    amend,
     lacksRevision: true,
   } as const;
   const response = await restClient

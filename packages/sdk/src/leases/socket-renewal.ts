@@ -24,7 +24,7 @@ export type RenewalRoute = (
 ) => Promise<readonly KeptAlive[] | undefined>;
 
 /**
- * Renews on the client's socket if that is open and free, and its server knows how. After any problem, or `hedgeDelayMs`
+ * Renews on the client's socket if that is an open and free WebSocket. After any problem, or `hedgeDelayMs`
  * of silence, the renewal also goes over HTTP, which logs in again and tries the other members. While the client
  * reconnects, the renewal waits for the next socket, so that a registry which comes back gets one connection from each client.
  */

@@ -23,7 +23,6 @@ import { checkEvent } from '../core/options.ts';
 import type { KeepAliveManager, KeptLease } from '../leases/keep-alive.ts';
 import { LeaseSession } from '../leases/lease-session.ts';
 import type { Connection } from '../transport/connection.ts';
-import { listInstanceNeeds, omitUnknownFields } from '../transport/optional-fields.ts';
 import { JSON_HEADERS, parseJsonBody, type RestClient } from '../transport/rest-client.ts';
 import { CONSOLE } from '../transport/slow-call-warnings.ts';
 import { KV_SHAPE } from '../watch/item-shapes.ts';
@@ -89,8 +88,6 @@ export class Reconciler {
   lastError: MusterError | undefined;
   /** Resolves when the registry has accepted or denied the watch of the key, or the instance has left. */
   readonly watched: Deferred<void> = deferred();
-  /** Says which fields an older registry may lack. */
-  readonly needs = { ...listInstanceNeeds() };
   /** The connection that watches the instance's key, from the first put on. A permanent instance has none. */
   declare connection: Connection | undefined;
   /** Whether leaving keeps the instance in the registry. */
@@ -224,7 +221,6 @@ export class Reconciler {
           },
           body: JSON.stringify(body),
           repeat: 'safe',
-          amend: (refused, refusal) => omitUnknownFields(this.needs, this.#options)(refused, refusal),
           // A drain waits only briefly for this put.
           hedgeDelayMs: body.status === 'draining' ? LEAVE_WAIT_MS / 2 : undefined,
         },

@@ -108,7 +108,7 @@ export interface Registration extends AsyncDisposable {
 /** A registration with a hook for the platform's shutdown steps. */
 export interface InternalRegistration
   extends Registration,
-    Pick<Reconciler, 'needs' | 'change' | 'leave' | 'desired' | 'connection'> {
+    Pick<Reconciler, 'change' | 'leave' | 'desired' | 'connection'> {
   /** `meanwhile` runs between marking and deregistering. Its signal fires if the registration is closed. */
   drain(meanwhile?: (cut: AbortSignal) => Promise<void>): Promise<void>;
 }

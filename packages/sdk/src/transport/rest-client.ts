@@ -82,8 +82,6 @@ export type CallSpec = {
   readonly isLongPoll?: boolean | undefined;
   /** The first attempt goes to another member than this one, if there is any. */
   readonly avoid?: string | undefined;
-  /** Returns a request that the same server gets in place of one that it has refused, or throws a better error. */
-  readonly amend?: ((refused: CallSpec, refusal: MusterError) => CallSpec | undefined) | undefined;
 };
 
 export type CallResult = HttpResponse & {
@@ -296,13 +294,11 @@ export class RestClient {
     try {
       const token = await login?.token();
       const outcome = await this.#send(state, endpoint, token, urgent);
-      const spec = !outcome.ok && state.spec.amend?.(state.spec, outcome.error);
-      if (spec) return await this.#attempt({ ...state, spec }, endpoint, urgent);
       // A request with a rejected token had no effect, so it is safe to resend with a new token.
       if (outcome.ok || !login?.refused(token, outcome.error.status)) return outcome;
       return await this.#send(state, endpoint, await login.token(), urgent);
     } catch (thrown) {
-      // The login has failed or `amend` has thrown, so the request had no effect.
+      // The login has failed, so the request had no effect.
       return { ok: false, endpoint, error: toMusterError(thrown), maybeSent: false, pauseMs: 0 };
     }
   }

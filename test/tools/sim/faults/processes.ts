@@ -17,13 +17,6 @@ function restartInTurn(nodes: readonly SimNode[], world: FaultWorld): void {
   });
 }
 
-/** The earlier release cannot open a newer data directory, so a member goes back by being replaced. Its next restart upgrades it again. */
-function goBack({ cluster, node }: FaultWorld): void {
-  if (!cluster.roster.mayLose(node) || !cluster.isKnownForGood(node)) return;
-  cluster.wipe(node, 'all');
-  cluster.joinsOlder = true;
-}
-
 /** Crashes the leader right after it has applied an entry, before the others learn that it is committed. */
 function crashWithWrite(leader: SimNode, { cluster, prng, after }: FaultWorld): void {
   const { life } = leader;
@@ -47,7 +40,6 @@ export const PROCESS_FAULTS: Readonly<Record<string, Fault>> = {
   crashAtStep: ({ node, prng }) => node.life?.process.crashAfter(prng.int(0, 200)),
   stop: ({ cluster, node }) => cluster.stop(node, () => {}),
   rollingRestart: (world) => restartInTurn([...world.cluster.nodes], world),
-  goBack,
   pause: ({ node }) => node.life?.process.pause(),
   pauseLeader: ({ leader }) => leader.life?.process.pause(),
   wallJump: ({ node, prng }) => {

@@ -103,7 +103,6 @@ export async function registerInstance(
       ...checked,
     };
     const registration = await client.services.register(all, (begun) => {
-      if (!what.loadProbes) begun.needs.loadProbes = 'implied';
       begun.on('state', ({ state }) => {
         if (state === 'gone') endServing(isLeaving);
         isLeaving = state === 'draining' || state === 'gone';
