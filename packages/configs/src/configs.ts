@@ -48,6 +48,10 @@ type ConfigsOptions = Pick<CommandHost, 'identify'> & {
   readonly worker: ConfigWorker;
   /** Evaluates trials in place of the callers' reports and the health checks, as in a simulator. */
   readonly evaluator?: TrialEvaluator;
+  /** Whether the server listens beyond loopback. */
+  readonly isReachable?: boolean;
+  /** Whether the store refuses clients without credentials. A gateway cannot name every user. */
+  readonly requiresLogin?: (() => boolean) | undefined;
   /** Makes a stand-alone gateway known to the other servers, so that they ask it about its readers. */
   readonly announce?: () => Promise<unknown> | undefined;
 };
@@ -84,14 +88,25 @@ export class Configs {
   readonly #requests: RolloutRequests;
   readonly #erasure: Erasure;
 
-  constructor({ registry, worker, identify, announce, evaluator }: ConfigsOptions) {
+  constructor({
+    registry,
+    worker,
+    identify,
+    announce,
+    evaluator,
+    isReachable = false,
+    requiresLogin,
+  }: ConfigsOptions) {
     const store = new OwnStore(new Session(registry.session.context, undefined, REMEDY));
     const texts = new Texts(store);
     this.worker = worker;
     this.table = new ConfigTable(store);
     this.values = new MergedValues(this.table, texts, worker);
     this.writer = new ConfigWriter(store, this.table, texts);
-    this.access = new ConfigAccess(registry.context);
+    this.access = new ConfigAccess(registry.context, {
+      isReachable,
+      hasLogins: async (call) => requiresLogin?.() || (await identify(call)) !== undefined,
+    });
 
     const { table, values, writer, access } = this;
     this.#parts = { store, texts, table, values, writer, access, worker };

@@ -2,7 +2,7 @@ export { type ChangeOptions, Configs } from './configs.ts';
 export { guardCopies } from './plain-keys/write-guard.ts';
 export { createVersionTag, namesVersion } from './readers/etags.ts';
 export type { Follower, FollowRequest } from './readers/follower.ts';
-export type { Departure, Instruction } from './readers/subscription.ts';
+export { type Departure, FIELDS_MAX, type Instruction } from './readers/subscription.ts';
 export { TRIAL_LEASE_MS } from './readers/trial-leases.ts';
 export type { WriteOptions } from './store/commands.ts';
 export { type LayerId, listLayers, type Selection, toLayerKey } from './store/layer-id.ts';

@@ -79,7 +79,7 @@ test("a client that may not write a configuration's key gets the store's refusal
     assert.equal(await codeOf(put('config/orders', value, ann)), 'PERMISSION_DENIED');
 });
 
-test('an operator sees the names and versions of a secret, and no value, hash or hint of one', async () => {
+test('an operator sees the versions of a secret, and no name, value, hash or hint of one', async () => {
   const { configs, set, get, put, versions, keys, ann, wait } = await startWithAnn(OPERATOR);
   const id = toId('db');
   for (const password of ['hunter1', 'hunter2', 'hunter3'])
@@ -92,7 +92,7 @@ test('an operator sees the names and versions of a secret, and no value, hash or
     (await versions('db', ann)).map(({ version }) => version),
     [3, 2],
   );
-  assert.doesNotMatch(JSON.stringify(await keys('/muster-configs/')), /hunter1/);
+  assert.doesNotMatch(JSON.stringify(await keys('/muster-configs/')), /hunter1|"password",|\["password/);
   const codes = await Promise.all(
     [get('db', ann), wait(configs.readSource(id, 2, ann)), wait(configs.readVersion(id, undefined, ann))].map(
       codeOf,
@@ -104,17 +104,17 @@ test('an operator sees the names and versions of a secret, and no value, hash or
     from: 2,
     to: 3,
     hidden: true,
-    differences: [{ path: 'password', change: 'changed' }],
+    differences: [{ path: '(hidden)', change: 'changed' }],
   });
   assert.doesNotMatch(
     JSON.stringify(await wait(configs.listOrigins({ names: ['db'], ns: 'default' }, ann))),
-    /hunter/,
+    /hunter|password/,
   );
   await assert.rejects(put('config/db', '{}', ann), { code: 'CONFLICT' });
 
   const [right, wrong] = [await guess('hunter3', true), await guess('other', true)];
   assert.deepEqual([right.state, right.layers, right.effects], [wrong.state, wrong.layers, wrong.effects]);
-  assert.deepEqual((await guess('hunter3', false)).layers[0]?.fields.changed, ['user', 'password']);
+  assert.deepEqual((await guess('hunter3', false)).layers[0]?.fields.changed, ['(hidden)']);
 });
 
 test('marking a name takes the right to publish all its layers, and removes its copies and older versions', async () => {
@@ -127,11 +127,17 @@ test('marking a name takes the right to publish all its layers, and removes its 
   const mark = (call: CallOptions) => set('db@staging', '{"b":1}', { secret: true, call });
   await assert.rejects(mark(ann), { code: 'PERMISSION_DENIED' });
 
-  await mark(OWN);
+  await assert.rejects(mark(OWN), {
+    code: 'UNPROCESSABLE',
+    detail: /^db would become a secret with its public/,
+  });
+  await set('db@staging', '{"b":1}');
+  await set('db', '{"a":5}', { secret: true });
   assert.deepEqual(
     [await keys('config/'), await get('db'), (await versions('db')).length],
-    [{}, '{"a":2}', 1],
+    [{}, '{"a":5}', 1],
   );
+  assert.equal((await versions('db@staging')).length, 1);
   assert.equal((await set('db@prod', '{}')).layers[0]?.secret, true);
 
   for (const path of ['db', 'db@staging', 'db@prod']) await wait(configs.delete(toId(path), {}, OWN));

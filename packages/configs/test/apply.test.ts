@@ -148,7 +148,7 @@ test('drift confirms no guess of a secret, and neither does a diff of its namesp
     from: 1,
     to: 1,
     hidden: true,
-    differences: [{ path: 'password', change: 'changed' }],
+    differences: [{ path: '(hidden)', change: 'changed' }],
   });
 });
 

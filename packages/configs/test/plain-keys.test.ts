@@ -153,11 +153,11 @@ test('a plain key that is published as a secret is gone when the change is done'
   const server = await startAlone();
   await server.put('config/db', '"hunter2"');
 
-  await server.set('db', '"hunter2"', { secret: true });
+  await server.set('db', '"hunter3"', { secret: true });
 
   assert.deepEqual(
     [await server.keys('config/'), await listTexts(server, 'db')],
-    [{}, ['2 promoted "hunter2"']],
+    [{}, ['2 promoted "hunter3"']],
   );
 });
 

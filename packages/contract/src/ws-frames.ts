@@ -182,6 +182,8 @@ export type AnswerFrame = {
   readonly state: 'checking' | 'accepted' | 'taking' | 'taken' | 'refused' | 'failed';
   /** Why the value was refused or has failed. It names the field, and quotes no value. */
   readonly reason?: string;
+  /** Vouches that the reason quotes no value, and lists the names that it has from the value. It is sent only within `limits.fields`. */
+  readonly fields?: readonly string[];
   /** The paths of the fields that the reader's schema has dropped. */
   readonly ignored?: readonly string[];
   /** The reader's HTTP instance is busy, and does not count its answers. It is sent only if the `config` frame had `needsEvidence`. */
@@ -327,6 +329,8 @@ export type ServerFrame =
       readonly v: number;
       readonly session: string;
       readonly epoch: string;
+      /** The cluster's id. Earlier releases omit it. */
+      readonly cluster?: string | undefined;
       readonly rev: number;
       readonly heartbeatMs: number;
       readonly limits: {
@@ -335,6 +339,8 @@ export type ServerFrame =
         readonly credit: number;
         /** The most subscriptions to configurations, apart from `subs`. A server that omits this has none. */
         readonly configs?: number;
+        /** The most names in the `fields` of an answer. A server that omits this does not know that member. */
+        readonly fields?: number;
         /** The most ids in a `renew` frame. A server that omits this does not know that frame. */
         readonly leases?: number;
         /** The time between two `report` frames. A server that omits this wants none. */

@@ -155,7 +155,14 @@ function openRegistry(runtime: Runtime, options: AssemblyOptions) {
   });
 
   const worker = createConfigWorker(runtime.clock);
-  const configs: Configs = new Configs({ registry, worker, identify, announce: gateways.announce });
+  const configs: Configs = new Configs({
+    registry,
+    worker,
+    identify,
+    announce: gateways.announce,
+    isReachable: !runtime.policy.pages.loopbackOnly,
+    requiresLogin: options.requiresLogin,
+  });
 
   registry.events.record(isLeader ?? (() => gateways.isElected));
   const left = new AbortController();

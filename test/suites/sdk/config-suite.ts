@@ -144,6 +144,14 @@ export function configSuite(startCluster: StartCluster): void {
     });
     await write('wrong', '{}');
     await assert.rejects(muster.config('wrong', z.number()), /config\/wrong does not match its schema/);
+    await write('wrong-db', '{}');
+    await using prod = connect({ endpoints: cluster.endpoints, namespace: 'prod' });
+    const needsSize = z.object({ size: z.number() });
+    await assert.rejects(
+      prod.config(['wrong', 'wrong-db'], needsSize),
+      /patch wrong FIELD=VALUE --namespace prod$/,
+    );
+    await assert.rejects(prod.config(['none', 'wrong-db'], needsSize), /set none '\{…\}' --namespace prod$/);
     for (const name of ['', 'a@1', '/a', [], ['a', 'b c']]) {
       await assert.rejects(muster.config(name, z.number()), /expected a name such as orders/);
     }
@@ -202,6 +210,20 @@ export function configSuite(startCluster: StartCluster): void {
           error: ({ input }) => `bad ${String(input).slice(0, 5).toUpperCase()}`,
         }),
       }),
+      narrow: type({
+        password: type('unknown').narrow((it, context) => it === 1 || context.mustBe(`not ${it}`)),
+      }),
+      morph: type({
+        password: type('unknown').pipe((it, context) => (it === 1 ? it : context.error(`not ${it}`))),
+      }),
+      raw: v.object({
+        password: v.pipe(
+          v.unknown(),
+          v.rawCheck(({ dataset, addIssue }) => {
+            if (dataset.value !== 1) addIssue({ expected: `not ${dataset.value}` });
+          }),
+        ),
+      }),
       throwing: z.object({ password: z.unknown().transform((it) => parse(String(it))) }),
     };
     const said: unknown[] = [];
@@ -220,7 +242,7 @@ export function configSuite(startCluster: StartCluster): void {
       await write(`${name}-new`, '{ "password": "hunter2" }');
       await muster.config(`${name}-new`, schema).then(assert.ifError, (error) => said.push(error.stack));
     }
-    assert.equal(said.length, 24);
+    assert.equal(said.length, 36);
     assert.doesNotMatch(JSON.stringify([said, warnings]), /hunte/i);
   });
 

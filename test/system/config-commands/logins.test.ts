@@ -35,11 +35,11 @@ describe('ctl config with logins', () => {
     assert.match(await as('vera').config('history', 'orders'), /^1, \S+, bob for alice, /m);
   });
 
-  test("a viewer's diff of a secret has the fields and no value, and its service reads it", async () => {
+  test("a viewer's diff of a secret has no field and no value, and its service reads it", async () => {
     for (const password of ['hunter1', 'hunter2'])
       await as('bob').succeed(['set', 'db', '--format=env', '--secret'], { input: `PASSWORD=${password}` });
 
-    assert.equal(await as('vera').config('diff', 'db'), '- PASSWORD: (hidden)\n+ PASSWORD: (hidden)\n');
+    assert.equal(await as('vera').config('diff', 'db'), '- (hidden)\n+ (hidden)\n');
     assert.doesNotMatch(await as('vera').fail(1, ['get', 'db']), /hunter/);
     assert.doesNotMatch(await as('bob').fail(3, ['set', 'db'], { input: '{"PASSWORD": hunter3}' }), /hunter/);
     assert.doesNotMatch(await as('root').config('history', 'db', '-w', 'json'), /hunter/);

@@ -39,7 +39,7 @@ export function describeAuthor(author: { readonly by?: string; readonly for?: st
 }
 
 export function summarizeFields({ added, changed, removed, more = 0 }: ConfigFields): string {
-  const paths = [...changed, ...added, ...removed].map((path) => path || 'all');
+  const paths = [...new Set([...changed, ...added, ...removed])].map((path) => path || 'all');
   const omitted = Math.max(0, paths.length - FIELDS_SHOWN) + more;
   return `${paths.slice(0, FIELDS_SHOWN).join(' ')}${omitted > 0 ? ` and ${omitted} more` : ''}`;
 }

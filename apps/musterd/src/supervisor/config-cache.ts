@@ -66,10 +66,14 @@ export class ConfigCache {
   }
 
   save(slot: Slot, value: ConfigValue): void {
+    const before = this.#saved.get(slot.name);
     this.#saved.set(slot.name, value);
+    if (before && identify(before) === identify(value)) return;
+
     try {
       if (slot.project) prepareProject(new Project(slot.project));
-      writeValue(locate(slot), value);
+      if (value.text === undefined) rmSync(locate(slot), { force: true });
+      else writeValue(locate(slot), value);
     } catch (error) {
       const cause = `${(error as Error).message}. CACHE_DIRECTORY names another folder`;
       if (!this.#hasWarned)
@@ -78,6 +82,9 @@ export class ConfigCache {
     }
   }
 }
+
+/** Each replica and each reconnection brings the same value at another revision, which is not worth a write. */
+const identify = (value: ConfigValue): string => JSON.stringify({ ...value, revision: undefined });
 
 function prepareProject(project: Project): void {
   project.refuseLinks();

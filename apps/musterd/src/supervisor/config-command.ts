@@ -1,22 +1,29 @@
 /** Runs the `check` or the `reload` command of an entry of `configs`. */
 import { abridged, printableLines } from '@muster/base';
-import type { Command, Fault } from '@muster/supervisor';
+import type { Command, Environment, Fault } from '@muster/supervisor';
 import type { LaunchPlan } from './launch.ts';
+import { maskVariables } from './masking.ts';
 import { ProcessGroup, type Streams } from './program.ts';
 import { openPipedStreams } from './program-streams.ts';
 
 /** The output must fit into a reader's answer. */
 const OUTPUT_CHARS_MAX = 400;
 
-type Places = {
+type Surroundings = {
   /** The command's working folder. */
   readonly cwd: string | undefined;
   /** The folder with the files. Its path means nothing to a publisher, so it is cut from the output. */
   readonly folder: string | undefined;
+  /** The variables whose values no publisher and no viewer may read in the output. */
+  readonly masked: Environment;
 };
 
 /** No process of the command outlives it, and nothing that it prints is shown by itself. */
-export function runConfigCommand(name: string, plan: LaunchPlan, { cwd, folder }: Places): Command {
+export function runConfigCommand(
+  name: string,
+  plan: LaunchPlan,
+  { cwd, folder, masked }: Surroundings,
+): Command {
   let streams: Streams;
   try {
     streams = openPipedStreams('ignore', () => {});
@@ -37,7 +44,8 @@ export function runConfigCommand(name: string, plan: LaunchPlan, { cwd, folder }
 
     await streams.flush?.();
     const tail = folder ? group.readTail().replaceAll(`${folder}/`, '') : group.readTail();
-    return { reason: `its ${name} ended with ${signal ?? `exit status ${status}`}`, output: abridge(tail) };
+    const output = abridge(maskVariables(tail, masked));
+    return { reason: `its ${name} ended with ${signal ?? `exit status ${status}`}`, output };
   };
   return { fault: awaitFault(), cancel: kill };
 }

@@ -1,6 +1,6 @@
 /** Turns the values of a service's `configs` into files and variables, and runs the commands that see them. */
 import { join } from 'node:path';
-import { ConfigMistake, toVariables, writeConfig } from '@muster/configs/values';
+import { ConfigMistake, hideNames, toVariables, writeConfig } from '@muster/configs/values';
 import { type ConfigSelection, decodeBinaryValue, getFormatOfFile } from '@muster/contract';
 import { FieldError } from '@muster/services';
 import type {
@@ -137,7 +137,10 @@ export class ConfigDelivery implements ConfigFolder {
 
   #runCommand(name: string, command: CommandLine, context: LaunchContext): Command {
     const plan = planLaunch({ ...this.#spec, command }, context);
-    return runConfigCommand(name, plan, { cwd: this.#spec.directory, folder: this.#folder?.path });
+    const isOwn = ([variable]: [string, unknown]): boolean =>
+      variable !== 'PORT' && !Object.hasOwn(context.delivered ?? {}, variable);
+    const masked = Object.fromEntries(Object.entries({ ...this.#spec.dotEnv, ...plan.env }).filter(isOwn));
+    return runConfigCommand(name, plan, { cwd: this.#spec.directory, folder: this.#folder?.path, masked });
   }
 }
 
@@ -178,30 +181,41 @@ export function checkValues(
   };
 }
 
-/** Leaves out a value without a text. Throws a `ConfigMistake`, which quotes no value. */
+/** Leaves out a value without a text. Throws a `ConfigMistake`, which quotes no value, and no field of a secret. */
 function convertValues(spec: ServiceSpec, values: ConfigValues) {
   const files = new Map<string, string | Uint8Array>();
   const variables = new Map<string, string>();
   /** What has set each variable. */
-  const setters = new Map(listProxyVariables(spec).map((name) => [name, "Muster's proxy"]));
+  const proxy = { source: "Muster's proxy", isSecret: false };
+  const setters = new Map(listProxyVariables(spec).map((name) => [name, proxy]));
 
   for (const [index, { source, target }] of spec.configs.entries()) {
-    const text = values[index]?.text;
+    const { text, isSecret = false } = values[index] ?? {};
     if (text === undefined) continue;
 
+    const convert = <T>(run: () => T): T => (isSecret ? withoutNames(run) : run());
     const bytes = decodeBinaryValue(text);
     if (target !== undefined) {
-      files.set(target, bytes ?? writeConfig(getFormatOfFile(target), text));
+      files.set(target, bytes ?? convert(() => writeConfig(getFormatOfFile(target), text)));
       continue;
     }
     if (bytes) throw new ConfigMistake(`${source.join()} is a binary file, which needs a target`);
 
-    for (const [name, value] of Object.entries(toVariables(text))) {
+    for (const [name, value] of Object.entries(convert(() => toVariables(text)))) {
       const rival = setters.get(name);
-      if (rival) throw new ConfigMistake(`${source.join()} and ${rival} would both set ${name}`);
-      setters.set(name, source.join());
+      const shown = isSecret && rival?.isSecret ? 'the same variable' : name;
+      if (rival) throw new ConfigMistake(`${source.join()} and ${rival.source} would both set ${shown}`);
+      setters.set(name, { source: source.join(), isSecret });
       variables.set(name, value);
     }
   }
   return { files, variables: Object.fromEntries(variables) };
+}
+
+function withoutNames<T>(convert: () => T): T {
+  try {
+    return convert();
+  } catch (error) {
+    throw hideNames(error);
+  }
 }

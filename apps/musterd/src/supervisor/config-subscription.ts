@@ -85,6 +85,7 @@ export class SdkConfigSubscription implements ConfigSubscription {
       getValue: () => this.#findValueInUse(),
       onStep: (step) => this.#receive(step),
       onLapse: () => this.#following.onLapse(),
+      onWithdrawal: () => this.#following.onWithdrawal(),
       onFailed: ({ code, message }) => {
         if (code !== 'CLOSED') this.#following.onRefusal(message);
       },
@@ -142,7 +143,7 @@ export class SdkConfigSubscription implements ConfigSubscription {
     this.#feed?.answer({
       tag,
       state,
-      ...(reason && { reason: reason.slice(0, REASON_CHARS_MAX).toWellFormed() }),
+      ...(reason && { reason: reason.slice(0, REASON_CHARS_MAX).toWellFormed(), fields: [] }),
       ...(isUncounted && { uncounted: true }),
     });
   }

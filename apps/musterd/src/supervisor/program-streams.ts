@@ -59,7 +59,9 @@ class LineReader {
   }
 
   readTail(): string {
-    const text = Buffer.from(this.#tail, 'latin1').toString();
+    // The end of a password would not be recognised as one.
+    const whole = this.#tail.length < TAIL.bytes ? this.#tail : this.#tail.replace(/^[^ \n]*/, '');
+    const text = Buffer.from(whole, 'latin1').toString();
     return text.trimEnd().split('\n').slice(-TAIL.lines).join('\n');
   }
 

@@ -3,7 +3,7 @@
 import { type LayerId, listLayers, toLayerId, toLayerKey } from '../store/layer-id.ts';
 import type { Census, ReaderFacts } from './facts.ts';
 
-/** Stands for the reason of a reader whose value has a secret, which the reason may quote. */
+/** Stands for a reader's reason that could quote a secret, or name one of its fields. */
 export const HIDDEN_REASON = 'its reason is shown only to those who may read its secret';
 
 export type CensusQuestion = {

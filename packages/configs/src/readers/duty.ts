@@ -25,7 +25,12 @@ export type View = {
 };
 
 /** What a reader has last said about a value. */
-export type Response = { readonly answer: Answer; readonly reason?: string | undefined };
+export type Response = {
+  readonly answer: Answer;
+  readonly reason?: string | undefined;
+  /** See `AnswerFrame.fields`. */
+  readonly fields?: readonly string[] | undefined;
+};
 
 /** What a server knows of one subscription. */
 export type ReaderState = {
@@ -67,7 +72,7 @@ export function assessReader(
   state: ReaderState,
   readerId: string,
   changeId: string | undefined,
-): Pick<ReaderFacts, 'current' | 'trial' | 'proposed' | 'reason'> {
+): Pick<ReaderFacts, 'current' | 'trial' | 'proposed' | 'reason'> & Pick<Response, 'fields'> {
   const duty = decideDuty(view, state, readerId);
   const inUse = duty.step === 'take' ? duty.target : view.promoted;
   const isKeeping = !inUse.tag.isTrial && isAhead(state.used, inUse.value);
@@ -75,13 +80,14 @@ export function assessReader(
 
   const proposal = view.proposals.find(({ change }) => change.id === changeId);
   const proposed = proposal && assessProposal(view, state, proposal);
-  const reason = proposed?.reason ?? current.reason;
+  const { reason, fields } = proposed?.reason === undefined ? current : proposed;
 
   return {
     current: isKeeping ? 'ahead' : current.answer,
     ...(inUse.tag.isTrial && { trial: true }),
     ...(proposed && { proposed: proposed.answer }),
     ...(reason !== undefined && { reason }),
+    ...(fields && { fields }),
   };
 }
 
@@ -89,8 +95,9 @@ function assessProposal(
   view: View,
   state: ReaderState,
   proposal: Proposal,
-): { readonly answer: NonNullable<ReaderFacts['proposed']>; readonly reason?: string | undefined } {
-  if (proposal.value.mistake !== undefined) return { answer: 'refused', reason: proposal.value.mistake };
+): Omit<Response, 'answer'> & { readonly answer: NonNullable<ReaderFacts['proposed']> } {
+  const { mistake } = proposal.value;
+  if (mistake !== undefined) return { answer: 'refused', reason: mistake, fields: [] };
   if (!isAlteredBy(proposal, view, state)) return { answer: 'same' };
   if (findTurn(view, state) !== proposal) return { answer: 'busy' };
 

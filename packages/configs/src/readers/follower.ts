@@ -41,7 +41,7 @@ export type FollowerDeps = {
 const UNREADABLE_OFFER = 'its login may not read all layers of the new value';
 
 /** The checks of each instruction, by token. Thousands of readers may share a login, or have none. */
-const checks = new WeakMap<Instruction, Map<string | undefined, Promise<void>>>();
+const checks = new WeakMap<Instruction, Map<string, Promise<void>>>();
 
 export class Follower {
   readonly #deps: FollowerDeps;
@@ -131,7 +131,7 @@ export class Follower {
       const isBeyondLogin =
         step === 'offer' && !wasCovered && KvError.from(error).code === 'PERMISSION_DENIED';
       if (!isBeyondLogin) throw error;
-      return this.answer({ tag, state: 'refused', reason: UNREADABLE_OFFER });
+      return this.answer({ tag, state: 'refused', reason: UNREADABLE_OFFER, fields: [] });
     }
     if (this.#isClosed) return;
 
@@ -142,14 +142,15 @@ export class Follower {
   async #check(instruction: Instruction): Promise<void> {
     const { value } = instruction;
     const call = this.#sink.call();
-    const byToken = checks.get(instruction) ?? new Map<string | undefined, Promise<void>>();
-    const checked = byToken.get(call.token) ?? this.#deps.check(this.#request, value, withoutClient(call));
-    checks.set(instruction, byToken.set(call.token, checked));
+    const byToken = checks.get(instruction) ?? new Map<string, Promise<void>>();
+    const client = `${call.isPage} ${call.token}`;
+    const checked = byToken.get(client) ?? this.#deps.check(this.#request, value, withoutClient(call));
+    checks.set(instruction, byToken.set(client, checked));
 
     try {
       await checked;
     } catch (error) {
-      byToken.delete(call.token);
+      byToken.delete(client);
       // A subscription outlives its login's token. Its guards would have ended if the login had been revoked.
       const isOutlived =
         KvError.from(error).row.http === 401 && !isScopedToken(call.token) && this.#keys.isPrompt;

@@ -1,6 +1,7 @@
 /** Sorts the readers of a topic into the groups of a report. */
 import { listLayers, toLayerId, toLayerKey } from '../store/layer-id.ts';
 import { HIDDEN_REASON, type Identity, type ReaderRow, type Report, type Standing } from './census.ts';
+import { isPathPublic, isReasonPublic } from './discretion.ts';
 import { assessReader, type View } from './duty.ts';
 import type { Stamp } from './source.ts';
 import type { Subscription } from './subscription.ts';
@@ -26,8 +27,8 @@ export function groupReaders(
     if (reader === undefined || presence === undefined) continue;
 
     const assessment = forAll ?? assessReader(topic.view as View, state, reader.id, changeId);
-    const { current, proposed, trial, reason } = assessment;
-    const answers = [current, proposed, ignored, reason, lastReason, isUncounted];
+    const { current, proposed, trial, reason, fields } = assessment;
+    const answers = [current, proposed, ignored, reason, JSON.stringify(fields), lastReason, isUncounted];
     const key = [presence, subscription.wasCutOff, trial, state.used?.text, ...answers].join('\n');
 
     const group = groups.get(key) ?? [describeStanding(subscription, assessment, presence), []];
@@ -39,14 +40,16 @@ export function groupReaders(
 
 function describeStanding(
   { topic, state, ignored, lastReason, isUncounted, wasCutOff }: Subscription,
-  assessment: Assessment,
+  { fields, ...assessment }: Assessment,
   presence: Presence,
 ): Standing {
   const { names, ns, lane } = topic.selection;
   const { promoted, proposals } = topic.view as View;
-  const versions = [promoted, ...proposals].flatMap(({ value }) => value.versions);
+  const values = [promoted, ...proposals].map(({ value }) => value);
+  const versions = values.flatMap((value) => value.versions);
   const secrets = versions.filter(({ secret }) => secret).map(toLayerId);
   const isSecret = secrets.length > 0;
+  const hidesReason = isSecret && assessment.reason !== undefined && !isReasonPublic(fields, values);
   // Until it has accepted this change, its word is about an earlier one.
   const hasAccepted = ['accepted', 'taking', 'taken'].includes(assessment.proposed ?? '');
 
@@ -58,9 +61,9 @@ function describeStanding(
     ...(presence === 'resting' ? { presence: 'connected', isResting: true } : { presence }),
     ...assessment,
     ...(wasCutOff && { wasCutOff }),
-    ...(ignored && { ignored }),
+    ...(ignored && { ignored: isSecret ? ignored.filter((path) => isPathPublic(path, values)) : ignored }),
     ...(isUncounted && hasAccepted && { isUncounted }),
-    ...(isSecret && assessment.reason !== undefined && { reason: HIDDEN_REASON }),
+    ...(hidesReason && { reason: HIDDEN_REASON }),
     ...(isSecret && lastReason !== undefined && { hidden: { reason: lastReason, secrets } }),
     ...(assessment.current === 'ahead' && { aheadIn: listNewerLayers(topic, state.used?.stamps ?? []) }),
   };

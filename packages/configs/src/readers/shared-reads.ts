@@ -11,7 +11,7 @@ export class SharedReads<T> {
   read(subject: string, call: CallOptions, read: (call: CallOptions) => Promise<T>): Promise<T> {
     if (call.login ?? call.certificateName ?? call.impersonate) return read(call);
 
-    const key = `${call.token}\n${call.internal} ${call.epoch} ${call.timeoutMs} ${subject}`;
+    const key = `${call.token}\n${call.internal} ${call.isPage} ${call.epoch} ${call.timeoutMs} ${subject}`;
     const turns = this.#turns.get(key);
     if (turns === undefined) return this.#start(key, read(call));
 

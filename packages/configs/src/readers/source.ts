@@ -26,9 +26,11 @@ export type MergedValue = {
   readonly stamps: readonly Stamp[];
   /** One of the layers is a secret. */
   readonly isSecret: boolean;
+  /** For a secret, the JSON of the public layers that it is merged with. */
+  readonly publicJsons?: readonly string[] | undefined;
   /** The keys that a client must be permitted to read, to get this value. */
   readonly guardedBy: readonly string[];
-  /** Why the selection would have no value after a change. The server then refuses that change for its readers. */
+  /** Why the selection would have no value after a change. The server then refuses that change for its readers. It names no field of a secret. */
   readonly mistake?: string;
 };
 

@@ -21,6 +21,8 @@ import type { Topic } from './topic.ts';
 const REASON_CHARS_MAX = 500;
 const IGNORED_PATHS_MAX = 100;
 const PATH_CHARS_MAX = 200;
+/** The most names in the `fields` of an answer. */
+export const FIELDS_MAX = 20;
 /** A reader that leaves this many renewals of a trial unanswered no longer counts as using the value. */
 const UNANSWERED_MAX = 3;
 
@@ -130,13 +132,13 @@ export class Subscription {
   }
 
   /** Records an answer. One that concerns neither the last offer nor the last take changes nothing that is shown. */
-  answer({ tag: text, state: answer, reason, ignored, uncounted = false }: ReaderAnswer): void {
+  answer({ tag: text, state: answer, reason, fields, ignored, uncounted = false }: ReaderAnswer): void {
     if (this.reader === undefined) return;
 
     this.wasCutOff = false;
     this.#unanswered = 0;
 
-    const response = toResponse(answer, reason);
+    const response = toResponse(answer, reason, fields);
     const isOfOffer = text.startsWith('o') || text.startsWith('x');
     const isRecorded = isOfOffer
       ? this.#recordOfferAnswer(text, response)
@@ -251,15 +253,15 @@ export class Subscription {
   /** An answer stays valid while the value stays the same, so a promotion needs no new answer from the trial's readers. */
   #noteTake(target: TaggedValue): void {
     const { tag } = target;
-    const { answer, reason } = findTakeResponse(this.state, target);
+    const response = findTakeResponse(this.state, target);
     const used = this.state.used?.hash === tag.hash ? tag : this.state.used;
-    this.state = { ...this.state, used, take: { tag, answer, reason } };
+    this.state = { ...this.state, used, take: { ...response, tag } };
     this.#heldOffer = undefined;
   }
 
   #noteOffer(proposal: Proposal): void {
-    const { answer, reason } = findOfferResponse(this.state, proposal);
-    this.state = { ...this.state, offer: { offer: proposal.offer, answer, reason } };
+    const response = findOfferResponse(this.state, proposal);
+    this.state = { ...this.state, offer: { ...response, offer: proposal.offer } };
     this.#heldOffer = proposal;
   }
 
@@ -291,9 +293,15 @@ function needsEvidence(target: TaggedValue | Proposal): boolean {
   return steps.length > 0 && minCalls !== 0;
 }
 
-function toResponse(answer: ReaderAnswer['state'], reason: string | undefined): Response {
+function toResponse(
+  answer: ReaderAnswer['state'],
+  reason: string | undefined,
+  fields?: readonly string[],
+): Response {
   if (!isRejection(answer) || !reason) return { answer };
-  return { answer, reason: boundText(reason, REASON_CHARS_MAX) };
+  const isBounded =
+    fields && fields.length <= FIELDS_MAX && fields.every(({ length }) => length <= PATH_CHARS_MAX);
+  return { answer, reason: boundText(reason, REASON_CHARS_MAX), ...(isBounded && { fields }) };
 }
 
 const boundPaths = (paths: readonly string[]) =>

@@ -114,11 +114,20 @@ export function toStamp(version: Version | undefined): Stamp {
 }
 
 function describeValue({ names }: Selection, value: Value, stamps: readonly Stamp[]): MergedValue {
-  const { json, hash, layers: versions, secret: isSecret } = value;
+  const { json, hash, layers: versions, secret: isSecret, publicJsons } = value;
   const probed = [...names.map(toDefaultLayer), ...versions.filter((id) => !isDefaultLayer(id))];
   const guardedBy = [
     ...probed.map((id) => toConfigLayerKey(id.name, getScope(id))),
     ...versions.filter(({ secret }) => secret).map((id) => toConfigSecretKey(id.name, getScope(id))),
   ];
-  return { json, hash, versions, layers: versions.map(toConfigLayer), stamps, isSecret, guardedBy };
+  return {
+    json,
+    hash,
+    versions,
+    layers: versions.map(toConfigLayer),
+    stamps,
+    isSecret,
+    publicJsons,
+    guardedBy,
+  };
 }

@@ -4,7 +4,7 @@ import type { Summary, TrialGroup } from '../progress/progress.ts';
 import type { Census } from '../readers/facts.ts';
 import { countReaders, summarize, summarizeFinally } from '../readers/standing.ts';
 import type { Effects } from '../store/effects.ts';
-import { omitUndefined } from '../store/history.ts';
+import { omitUndefined, showFields } from '../store/history.ts';
 import { type LayerId, toConfigLayer } from '../store/layer-id.ts';
 import type { Change, Proposal, Version } from '../store/records.ts';
 import { omitUnaltered } from './affected.ts';
@@ -106,7 +106,7 @@ function describeLayer({
   return {
     ...toConfigLayer(layer),
     ...omitUndefined({ before, restores, deleted, purged: purges, secret }),
-    fields: fields ?? { added: [], removed: [], changed: [] },
+    fields: showFields({ secret, fields }) ?? { added: [], removed: [], changed: [] },
   };
 }
 

@@ -55,12 +55,27 @@ export function probeWrites(api: EtcdApi, spans: readonly Parameters<typeof remo
   return api.txn({ compare: [], success: [], failure: spans.map(remove) }, call);
 }
 
+/** Who can reach a server. */
+export type Exposure = {
+  /** Resolves with whether logins are on. */
+  readonly hasLogins: (call: CallOptions) => Promise<boolean>;
+  /** Whether other machines can connect. */
+  readonly isReachable: boolean;
+};
+
+const NO_PAGES =
+  'this registry has no logins, so it gives no secret to a web page: use `musterd ctl config get`, or turn logins on';
+const NO_SECRETS =
+  'this registry has no logins and listens beyond loopback, so anybody on its network could read a secret: turn logins on, or let it listen on 127.0.0.1 alone';
+
 /** Each check rejects as the store does for a bad login, and with PERMISSION_DENIED for a missing permission. */
 export class ConfigAccess {
   readonly #context: StoreContext;
+  readonly #exposure: Exposure;
 
-  constructor(context: StoreContext) {
+  constructor(context: StoreContext, exposure: Exposure) {
     this.#context = context;
+    this.#exposure = exposure;
   }
 
   /** Checks that the client may read the value that is merged from `layers`. The default layers count even if they do not exist. */
@@ -76,7 +91,7 @@ export class ConfigAccess {
     const probes = ids.map(probeValue);
 
     const header = await this.#read([...probes, ...secrets.map(probeSecret)], call);
-    if (secrets.length > 0) await this.#context.refuseScopedToken(call);
+    if (secrets.length > 0) await this.#refusePages(call);
     // A file has the comments of its layers.
     if (selection.format && selection.format !== 'variables') await this.checkHistory(ids, call);
     return header;
@@ -99,7 +114,13 @@ export class ConfigAccess {
   /** Checks that the client may read the values of a secret's layer. */
   async checkSecret(id: LayerId, call: CallOptions): Promise<void> {
     await this.#read([probeSecret(id)], call);
-    await this.#context.refuseScopedToken(call);
+    await this.#refusePages(call);
+  }
+
+  /** Rejects with UNPROCESSABLE if this server could not keep a secret. */
+  async checkSecrecy(call: CallOptions): Promise<void> {
+    const { isReachable, hasLogins } = this.#exposure;
+    if (isReachable && !(await hasLogins(call))) throw new KvError('UNPROCESSABLE', { detail: NO_SECRETS });
   }
 
   async mayReadSecret(id: LayerId, call: CallOptions): Promise<boolean> {
@@ -136,6 +157,13 @@ export class ConfigAccess {
         if (!(await mayWrite([{ key: toKey(id) }]))) throw new KvError('PERMISSION_DENIED', { detail });
       }
     }
+  }
+
+  /** A page gets a secret only with a user's own login. */
+  async #refusePages(call: CallOptions): Promise<void> {
+    await this.#context.refuseScopedToken(call);
+    if (call.isPage && !(await this.#exposure.hasLogins(call)))
+      throw new KvError('PERMISSION_DENIED', { detail: NO_PAGES });
   }
 
   /** Makes the reads at one revision. If they are denied, it makes each alone: a token may stand for several users. */

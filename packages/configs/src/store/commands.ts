@@ -79,7 +79,7 @@ export class ConfigCommands {
     await this.#parts.access.checkPublish([id], call);
     const content = typeof text === 'string' ? { text } : { textBase64: toBase64(text) };
     const file = { ...id, format, ...content, ...(secret !== undefined && { secret }) };
-    const edits = await parseFiles([file], this.#parts.worker, call);
+    const edits = await parseFiles([file], this.#parts, call);
     return this.#write({ action: 'set', ids: [id], listEdits: () => edits }, options, call);
   }
 
@@ -112,11 +112,11 @@ export class ConfigCommands {
     options: WriteOptions,
     call: CallOptions,
   ): Promise<Written & Pick<ApplyPlan, 'drift'>> {
-    const { access, worker } = this.#parts;
+    const { access } = this.#parts;
     const { owner } = request;
     const ids = request.files.map(getLayerOfFile);
     await (ids.length === 0 ? access.checkLogin(call) : access.checkPublish(ids, call));
-    const files = await parseFiles(request.files, worker, call);
+    const files = await parseFiles(request.files, this.#parts, call);
 
     const planner = new ApplyPlanner(this.#parts, request, files);
     let plan: ApplyPlan = { edits: [], drift: [] };

@@ -5,6 +5,7 @@ import type { CallOptions } from '@muster/kv';
 import { OPEN_CHANGES_MAX } from '../progress/plan.ts';
 import type { Progress } from '../progress/progress.ts';
 import { type Edit, loadContent } from './edits.ts';
+import { refuseExposedSecrets } from './exposure.ts';
 import { describeLayer, type LayerId, toLayerId, toLayerKey } from './layer-id.ts';
 import { cut } from './own-store.ts';
 import type { StoreParts } from './parts.ts';
@@ -110,7 +111,12 @@ export class Drafter {
     const isPublic = ({ secret }: Version) => !secret;
     for (const version of [...secrets].flatMap((name) => table.listVersions(name).filter(isPublic)))
       if (!keys.has(toLayerKey(version)))
-        edits.push({ ...toLayerId(version), content: await loadContent(texts, version), secret: true });
+        edits.push({
+          ...toLayerId(version),
+          content: await loadContent(texts, version),
+          secret: true,
+          follows: true,
+        });
 
     const marked = [...secrets].filter((name) => table.listCandidates(name).some(isPublic));
     return { edits, marked };
@@ -155,7 +161,9 @@ export class Drafter {
 
   async #build(edits: readonly Edit[], replaced: readonly Change[]): Promise<Draft> {
     const { store } = this.#parts;
-    const { by, for: actsFor, note, owner, progress } = this.#intent;
+    const { by, for: actsFor, note, owner, progress, call } = this.#intent;
+    await refuseExposedSecrets(this.#parts, edits, call);
+
     const id = createChangeId(store.session.context.prng);
     const layers: Version[] = [];
     const charsMax = FIELDS_CHARS_MAX / Math.max(edits.length, 100);
@@ -170,7 +178,7 @@ export class Drafter {
     const proposal = { id, startedAt, by, for: actsFor, note, owner, replaces, layers };
     const contents = edits.flatMap(({ content }, at) => (content ? [[`${id}/${at}`, content] as const] : []));
     const draft = { proposal, texts: new Map(contents), progress, replaced };
-    await checkDraft(this.#parts, draft, this.#intent.call);
+    await checkDraft(this.#parts, draft, call);
     return draft;
   }
 
@@ -178,7 +186,7 @@ export class Drafter {
     const { table, texts, worker } = this.#parts;
     const before = await texts.loadLayers([table.getCurrent(edit)]);
     const after = edit.content ? [edit.content.json] : [];
-    const shows = this.#isHidden(edit) ? 'names' : 'values';
+    const shows = this.#isHidden(edit) ? 'existence' : edit.secret ? 'kinds' : 'values';
     return worker.run(this.#intent.call, 'summarize', before, after, { shows, charsMax });
   }
 
@@ -191,7 +199,7 @@ export class Drafter {
       ...toLayerId(edit),
       version: writer.findNextNumber(edit),
       ...(content ? { format, hash, sourceHash, textId, bytes: measureText(content) } : { deleted: true }),
-      purges,
+      purges: purges ?? (edit.secret && !content ? true : undefined),
       secret: edit.secret || undefined,
       before: previous?.version,
       restores: restores?.version,

@@ -9,11 +9,12 @@ import {
   type ConfigMistake as Mistake,
 } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
-import { ConfigMistake } from '../values/syntax/mistake.ts';
+import { ConfigMistake, hideNames } from '../values/syntax/mistake.ts';
 import type { ConfigWorker } from '../worker/config-worker.ts';
 import { getVersion, noSuchLayer, omitUndefined, requireValid } from './history.ts';
 import { describeLayer, type LayerId, toLayerId, toLayerKey } from './layer-id.ts';
 import { cut } from './own-store.ts';
+import type { StoreParts } from './parts.ts';
 import type { Version } from './records.ts';
 import type { Text, Texts } from './texts.ts';
 
@@ -30,6 +31,8 @@ export type Edit = LayerId & {
   readonly content?: Content | undefined;
   /** Makes the name a secret. `false` makes it public, if all layers of the secret are deleted. */
   readonly secret?: boolean | undefined;
+  /** The client has not named the layer. It is written again as it is, because its name becomes a secret. */
+  readonly follows?: true | undefined;
   /** The version that a rollback writes again. */
   readonly restores?: Version | undefined;
   /** The deletion also drops the layer's history. */
@@ -49,9 +52,16 @@ export const getLayerOfFile = ({ name, ns = DEFAULT_NAMESPACE, lane }: ConfigFil
 /** Reads all files. Rejects with BAD_REQUEST, which has the `mistakes` of all of them. */
 export async function parseFiles(
   files: readonly ConfigFile[],
-  worker: ConfigWorker,
+  { table, worker }: Pick<StoreParts, 'table' | 'worker'>,
   call: CallOptions,
 ): Promise<Edit[]> {
+  const isSecret = ({ name, secret }: ConfigFile): boolean =>
+    secret === true || table.isSecret(name) || table.isDeletedSecret(name);
+  const hasSecrets = files.some(isSecret);
+  // A new file beside secrets may become one without saying so.
+  const mayBeSecret = (file: ConfigFile): boolean =>
+    isSecret(file) || (hasSecrets && file.secret === undefined && !table.isConfig(file.name));
+
   const edits: Edit[] = [];
   const mistakes: Mistake[] = [];
   const origins = new Map<string, ConfigFile>();
@@ -61,7 +71,10 @@ export async function parseFiles(
     if (first) throw new ConfigMistake(`${first.file ?? 'another file'} is the same layer: keep one of them`);
 
     origins.set(toLayerKey(id), file);
-    return { ...id, content: await parseFile(file, worker, call), secret: file.secret };
+    const content = await parseFile(file, worker, call).catch((error) => {
+      throw mayBeSecret(file) ? hideNames(error) : error;
+    });
+    return { ...id, content, secret: file.secret };
   };
 
   for (const some of cut(files, PARSED_AT_ONCE))

@@ -52,13 +52,13 @@ async function listShifts(parts: StoreParts, { proposal }: Draft, call: CallOpti
   });
 }
 
-/** A dry run's output ends up in the logs of pipelines, so it never has the values of a secret. */
+/** A dry run's output ends up in the logs of pipelines, so it never has the values or the names of a secret. */
 async function chooseDisclosure(
   { access }: StoreParts,
   { before, after }: Shift,
   call: CallOptions,
 ): Promise<Disclosure> {
   for (const version of before)
-    if (version.secret && !(await access.mayReadSecret(version, call))) return 'names';
-  return [...before, ...after].some(({ secret }) => secret) ? 'paths' : 'values';
+    if (version.secret && !(await access.mayReadSecret(version, call))) return 'existence';
+  return [...before, ...after].some(({ secret }) => secret) ? 'kinds' : 'values';
 }

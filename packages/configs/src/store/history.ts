@@ -1,5 +1,6 @@
 /** Reads the versions of layers. It checks no permissions. */
 import { type ConfigLayer, type ConfigVersion, KvError } from '@muster/contract';
+import { HIDDEN_NAME } from '../values/syntax/mistake.ts';
 import { describeLayer, type LayerId, listLayers, type Selection, toLayerKey } from './layer-id.ts';
 import type { OwnStore } from './own-store.ts';
 import { ifExists, isPromoted, toHistorySpan, type Version } from './records.ts';
@@ -45,10 +46,18 @@ export const noSuchLayer = (id: LayerId) =>
   new KvError('NOT_FOUND', { detail: `there is no configuration ${describeLayer(id)}` });
 
 export function toConfigVersion(version: Version, isCurrent: boolean): ConfigVersion {
-  const { state = 'offered', deleted, format, at, by, note, restores, reason, fields } = version;
+  const { state = 'offered', deleted, format, at, by, note, restores, reason } = version;
+  const fields = showFields(version);
   const current = isCurrent && !deleted ? true : undefined;
   const said = { current, deleted, format, at, by, for: version.for, note, restores, reason, fields };
   return { version: version.version, state, ...omitUndefined(said) };
+}
+
+/** Earlier releases have stored the names of a secret's fields. */
+export function showFields({ secret, fields }: Pick<Version, 'secret' | 'fields'>): Version['fields'] {
+  if (!secret || !fields) return fields;
+  const hide = (paths: readonly string[]): string[] => (paths.length > 0 ? [HIDDEN_NAME] : []);
+  return { added: hide(fields.added), removed: hide(fields.removed), changed: hide(fields.changed) };
 }
 
 export function omitUndefined<T extends object>(fields: T) {

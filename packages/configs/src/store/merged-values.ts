@@ -1,6 +1,6 @@
 import { SizedCache } from '@muster/base';
 import { KvError, unless } from '@muster/contract';
-import { ConfigMistake, hasDocuments, type StackedLayer, type Target } from '../values/index.ts';
+import { ConfigMistake, hasDocuments, hideNames, type StackedLayer, type Target } from '../values/index.ts';
 import type { ConfigWorker } from '../worker/config-worker.ts';
 import type { Selection } from './layer-id.ts';
 import type { Change, Version } from './records.ts';
@@ -16,10 +16,15 @@ export type Value = {
   /** The versions that were merged, the lowest first. */
   readonly layers: readonly Version[];
   readonly secret: boolean;
+  /** For a secret, the JSON of the public layers that it is merged with. */
+  readonly publicJsons?: readonly string[];
 };
 
 const NO_VALUE: Value = { json: undefined, hash: '', layers: [], secret: false };
 const CACHE_CHARS = 32 * 1024 * 1024;
+
+const selectPublic = (layers: readonly Version[], stack: readonly StackedLayer[]): StackedLayer[] =>
+  stack.filter((_, at) => !layers[at]?.secret);
 
 /** Merges layers, and keeps the results. It checks no permissions. */
 export class MergedValues {
@@ -84,11 +89,33 @@ export class MergedValues {
       ? { json: lowest.json, hash: top.hash as string }
       : await this.#worker
           .run({ readersOf: top.name }, 'merge', stack, format)
-          .catch((error) => this.#refuse(key, layers, error));
+          .catch(async (error) =>
+            this.#refuse(key, layers, await this.#conceal(error, layers, stack, format)),
+          );
 
-    const value = { json, hash, layers, secret: layers.some(({ secret }) => secret) };
-    this.#cache.set(key, value, ENTRY_CHARS + json.length);
+    const secret = layers.some((layer) => layer.secret);
+    const publicJsons = secret ? selectPublic(layers, stack).map((layer) => layer.json) : [];
+    const value = { json, hash, layers, secret, publicJsons };
+    const chars = publicJsons.reduce((sum, { length }) => sum + length, json.length);
+    this.#cache.set(key, value, ENTRY_CHARS + chars);
     return value;
+  }
+
+  /** A mistake names fields only if the public layers have it by themselves. */
+  async #conceal(
+    error: unknown,
+    layers: readonly Version[],
+    stack: readonly StackedLayer[],
+    format: Target | undefined,
+  ): Promise<unknown> {
+    const visible = selectPublic(layers, stack);
+    if (visible.length === stack.length || !(error instanceof ConfigMistake)) return error;
+    if (visible.length === 0) return hideNames(error);
+
+    return this.#worker.run({ readersOf: (layers[0] as Version).name }, 'merge', visible, format).then(
+      () => hideNames(error),
+      (ownError: unknown) => ownError,
+    );
   }
 
   #refuse(key: string, layers: readonly Version[], error: unknown): never {

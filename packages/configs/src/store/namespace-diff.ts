@@ -31,7 +31,7 @@ export async function diffNamespaces(
 
   const [former, latter] = await Promise.all([texts.loadLayers(before), texts.loadLayers(after)]);
   const compared = await worker.run(call, 'compare', former, latter, {
-    shows: isHidden ? 'names' : 'values',
+    shows: isHidden ? 'existence' : 'values',
   });
   return { ...numbers, ...(isHidden && { hidden: true }), ...compared };
 }

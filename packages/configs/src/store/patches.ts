@@ -2,7 +2,7 @@
 import { sleep } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
-import { ConfigMistake } from '../values/syntax/mistake.ts';
+import { ConfigMistake, hideNames } from '../values/syntax/mistake.ts';
 import { type Edit, parseFiles } from './edits.ts';
 import { noSuchLayer } from './history.ts';
 import { describeLayer, type LayerId, toLayerId } from './layer-id.ts';
@@ -74,8 +74,13 @@ export function createPatcher(
 
     const { format, textId } = model;
     const source = current ? (await texts.load(current)).source : '';
-    const text = await worker.run(call, 'patch', format, source, patch).catch(explainMistake);
-    latest = { textId, edits: await parseFiles([{ ...toLayerId(id), format, text }], worker, call) };
+    const text = await worker
+      .run(call, 'patch', format, source, patch)
+      .catch((error) => explainMistake(model.secret ? hideNames(error) : error));
+    latest = {
+      textId,
+      edits: await parseFiles([{ ...toLayerId(id), format, text }], { table, worker }, call),
+    };
     return latest.edits;
   };
 }

@@ -11,6 +11,7 @@ import {
   KvError,
 } from '@muster/contract';
 import type { CallOptions, ResponseHeader } from '@muster/kv';
+import { HIDDEN_NAME } from '../values/index.ts';
 import {
   findPromoted,
   getVersion,
@@ -45,6 +46,8 @@ export type ListQuery = Omit<LayerId, 'name'> & {
 };
 
 const PAGE_NAMES = 1000;
+/** What a secret's layer looks like to a client that may not read it. */
+const SECRET_STAND_IN = JSON.stringify({ [HIDDEN_NAME]: null });
 
 export class ConfigQueries {
   readonly #parts: StoreParts;
@@ -140,7 +143,7 @@ export class ConfigQueries {
     const isSecret = versions.some((version) => version && this.#isSecret(version));
     const isHidden = isSecret && !(await access.mayReadSecret(id, call));
     const compared = await worker.run(call, 'compare', before, after, {
-      shows: isHidden ? 'paths' : 'values',
+      shows: isHidden ? 'kinds' : 'values',
     });
     return { from, to: newer.version, ...(isHidden && { hidden: true }), ...compared };
   }
@@ -159,11 +162,13 @@ export class ConfigQueries {
     const secrets = layers.filter(({ secret }) => secret);
     const permissions = await Promise.all(secrets.map((id) => access.mayReadSecret(id, call)));
     const isHidden = permissions.includes(false);
+    const jsons = await texts.loadLayers(layers);
+    const shown = jsons.map((json, at) => (isHidden && layers[at]?.secret ? SECRET_STAND_IN : json));
     return {
       layers: layers.map(summarizeLayer),
       ...(secrets.length > 0 && { secret: true }),
       ...(isHidden && { hidden: true }),
-      ...(await worker.run(call, 'findOrigins', await texts.loadLayers(layers), { isHidden })),
+      ...(await worker.run(call, 'findOrigins', shown, { isHidden })),
     };
   }
 

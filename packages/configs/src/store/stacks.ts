@@ -20,7 +20,8 @@ export async function checkDraft(parts: StoreParts, draft: Draft, call: CallOpti
     !version.deleted && !version.restores && version.sourceHash !== table.getCurrent(version)?.sourceHash;
   const changed = new Set(draft.proposal.layers.filter(isChanged));
 
-  for (const stacks of groupStacks(listStacks(parts, draft, changed))) {
+  const bySecrecy = groupBy(listStacks(parts, draft, changed), (stack) => stack.some(({ secret }) => secret));
+  for (const stacks of [...bySecrecy.values()].flatMap(groupStacks)) {
     const versions = [...new Set(stacks.flat())];
     const loaded = await texts.loadStack(versions, draft.texts);
     const layers = new Map(
@@ -28,7 +29,9 @@ export async function checkDraft(parts: StoreParts, draft: Draft, call: CallOpti
     );
     const loadedStacks = stacks.map((stack) => stack.map((version) => layers.get(version) as StackedLayer));
     await worker.run(call, 'checkStacks', loadedStacks).catch((error) => {
-      throw error instanceof ConfigMistake ? new KvError('BAD_REQUEST', { detail: error.message }) : error;
+      if (!(error instanceof ConfigMistake)) throw error;
+      const detail = versions.some(({ secret }) => secret) ? error.namelessMessage : error.message;
+      throw new KvError('BAD_REQUEST', { detail });
     });
   }
 }

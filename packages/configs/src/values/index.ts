@@ -16,4 +16,4 @@ export { checkPlainJson, parseConfig } from './parse.ts';
 export { type FieldEdit, patchText } from './patch.ts';
 export { checkStacks, type StackedLayer } from './stacks.ts';
 export { CONFIG_BYTES_MAX } from './syntax/limits.ts';
-export { ConfigMistake } from './syntax/mistake.ts';
+export { ConfigMistake, HIDDEN_NAME, hideNames } from './syntax/mistake.ts';

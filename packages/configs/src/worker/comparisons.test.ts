@@ -23,7 +23,7 @@ test('a field that is too large for the room does not displace the fields after 
 
 test('what is cut tells nothing about the size of hidden values', () => {
   const after = [JSON.stringify({ password: 'x'.repeat(100) })];
-  assert.deepEqual(compare([], after, { shows: 'paths', room: { rows: 5, chars: 50 } }), {
-    differences: [{ path: 'password', change: 'added' }],
+  assert.deepEqual(compare([], after, { shows: 'kinds', room: { rows: 5, chars: 50 } }), {
+    differences: [{ path: '(hidden)', change: 'added' }],
   });
 });

@@ -2,6 +2,7 @@
 import { abridged, groupBy } from '@muster/base';
 import type { ConfigDiff, ConfigDifference, ConfigFields, ConfigOrigins } from '@muster/contract';
 import {
+  HIDDEN_NAME,
   hideValues,
   listDifferences,
   listOrigins,
@@ -14,8 +15,8 @@ import { ANSWER_ROOM, fitRows, type Room } from './room.ts';
 /** The JSON of the layers of a value, the lowest first. Without layers there is no value. */
 type Layers = readonly string[];
 
-/** What a client may learn: the `values`, the `paths` that differ, or only the `names` that exist on either side. */
-export type Disclosure = 'values' | 'paths' | 'names';
+/** What a client may learn: the `values`, the `kinds` of differences without any name, or only the `existence` of each side. */
+export type Disclosure = 'values' | 'kinds' | 'existence';
 
 const PATH_CHARS_MAX = 200;
 
@@ -63,22 +64,22 @@ export function sampleOverrides(fieldsMax: number, ...layers: Parameters<typeof 
     .map((override) => ({ ...override, path: abridged(override.path, PATH_CHARS_MAX) }));
 }
 
-/** The values go before a list is cut, or its length would tell their sizes. */
-function disclose(before: Layers, after: Layers, shows: Disclosure): ConfigDifference[] {
-  const [old, now] = [before, after].map((layers) => (layers.length === 0 ? undefined : mergeLayers(layers)));
-  if (shows === 'names') return listBlindDifferences(old, now);
-
-  const differences = listDifferences(old, now);
-  return shows === 'values' ? differences : hideValues(differences);
+/** Tells whether `after` has some fields of `before`, and gives none of them another value. */
+export function changesNoField(before: string, after: string): boolean {
+  const differences = listDifferences(before, after);
+  const removed = differences.filter(({ change }) => change === 'removed');
+  const keepsField = removed.length < listDifferences(undefined, before).length;
+  return keepsField && !differences.some(({ change }) => change === 'changed');
 }
 
-/** Shows only which fields exist, and calls all of those changed that are on both sides. */
-function listBlindDifferences(before: string | undefined, after: string | undefined): ConfigDifference[] {
-  const [old, now] = [before, after].map(
-    (json) => new Set(listDifferences(undefined, json).map(({ path }) => path)),
-  ) as [Set<string>, Set<string>];
-  return [...new Set([...old, ...now])].map((path) => {
-    if (!old.has(path)) return { path, change: 'added' };
-    return { path, change: now.has(path) ? 'changed' : 'removed' };
-  });
+function disclose(before: Layers, after: Layers, shows: Disclosure): ConfigDifference[] {
+  const [old, now] = [before, after].map((layers) => (layers.length === 0 ? undefined : mergeLayers(layers)));
+  if (shows === 'values') return listDifferences(old, now);
+  if (shows === 'kinds') {
+    const kinds = new Set(listDifferences(old, now).map(({ change }) => change));
+    return Array.from(kinds, (change) => ({ path: HIDDEN_NAME, change }));
+  }
+
+  if (old === undefined) return now === undefined ? [] : [{ path: HIDDEN_NAME, change: 'added' }];
+  return [{ path: HIDDEN_NAME, change: now === undefined ? 'removed' : 'changed' }];
 }

@@ -6,7 +6,7 @@ import { orElse, runSteps } from '@muster/base';
 import { type ConfigFormat, parseJsonBody } from '@muster/contract';
 import { checkStacks, deliver, parseConfig, type StackedLayer, type Target } from '../values/index.ts';
 import { parseBinary } from './binary.ts';
-import { compare, findOrigins, sampleOverrides, summarize } from './comparisons.ts';
+import { changesNoField, compare, findOrigins, sampleOverrides, summarize } from './comparisons.ts';
 import { hashSource, hashValue } from './hashes.ts';
 import { patch } from './patch.ts';
 import { readStoredValue } from './stored-value.ts';
@@ -20,6 +20,7 @@ export const TASKS = {
   merge,
   checkStacks,
   compare,
+  changesNoField,
   summarize,
   findOrigins,
   sampleOverrides,

@@ -256,6 +256,12 @@ export function isBrowser(headers: IncomingHttpHeaders): boolean {
   return headers['accept-language'] !== undefined && headers['user-agent']?.startsWith('Mozilla/') === true;
 }
 
+/** Whether a request has any header by which a page gives itself away. `header` takes a name in lower case. */
+export function isFromPage(header: (name: string) => string | undefined): boolean {
+  if ((header('origin') ?? header('sec-fetch-site')) !== undefined) return true;
+  return isBrowser({ 'accept-language': header('accept-language'), 'user-agent': header('user-agent') });
+}
+
 /**
  * Whether a request without TLS could come from a local browser. They use no cleartext HTTP/2, but a proxy may.
  * Unix sockets and other addresses are exempt, because a metrics port may be reached remotely under unlisted names.

@@ -164,6 +164,8 @@ export type CallOptions = {
    * gateway serves the certificates of its clients. etcd refuses such a call while authentication is on.
    */
   readonly impersonate?: string;
+  /** The client is a web page, which gets no secret of a configuration while logins are off. */
+  readonly isPage?: boolean;
   /** The client's address, if known. It is used to limit password guesses and to log changes to users. */
   readonly source?: string;
   /**

@@ -5,8 +5,12 @@ import type { StandardIssue, StandardSchema } from '../kv/codec.ts';
 type Checked<T> = { readonly value: T } | { readonly reason: string };
 
 /** Libraries describe the broken rule in these members of an issue, which come from the schema. Their messages come from the value too. */
-type Issue = StandardIssue &
-  Partial<Record<'expected' | 'code' | 'type' | 'minimum' | 'maximum' | 'format', unknown>>;
+export type Issue = StandardIssue &
+  Partial<Record<'expected' | 'code' | 'type' | 'minimum' | 'maximum' | 'format' | 'errors', unknown>>;
+
+/** Tells whether a program's own rule has worded the issue: in zod, in arktype, whose unions repeat their branches, or in valibot. */
+export const hasOwnText = ({ code, type, errors }: Issue): boolean =>
+  /^(custom|predicate|raw_)/.test(`${code ?? type}`) || (Array.isArray(errors) && errors.some(hasOwnText));
 
 /** Never rejects. A valid value is frozen. A missing configuration is `undefined`, so that the schema can supply a default. */
 export async function checkValue<T>(
@@ -26,7 +30,9 @@ export async function checkValue<T>(
 /** Names the kind of what was thrown. Its message is left out, because parsers put their input there. */
 export const nameThrown = (thrown: unknown): string => (thrown instanceof Error ? thrown.name : 'an error');
 
-function describeIssue({ path = [], expected, code, type, minimum, maximum, format }: Issue): string {
+function describeIssue(issue: Issue): string {
+  const { path = [], code, type, minimum, maximum, format } = issue;
+  const expected = !hasOwnText(issue) && issue.expected;
   let where = '';
   for (const part of path) {
     const key = typeof part === 'object' ? part.key : part;

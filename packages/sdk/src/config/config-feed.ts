@@ -10,6 +10,8 @@ export type ConfigValue = {
   readonly tag?: string | undefined;
   /** The store that the value came from. */
   readonly epoch: string;
+  /** The id of that store's cluster, which a wipe or a restore leaves as it is. Earlier releases do not tell it. */
+  readonly cluster?: string | undefined;
   /** That store's revision when the value came. */
   readonly revision: number;
   /** The version of the topmost layer. */

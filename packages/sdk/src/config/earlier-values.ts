@@ -12,7 +12,7 @@ export async function* readEarlierValues(
   from: ConfigValue,
 ): AsyncGenerator<ConfigValue> {
   const { restClient } = SOCKET_CONTEXTS.get(client) ?? {};
-  const { epoch, revision, secret } = from;
+  const { epoch, cluster, revision, secret } = from;
   let { tag } = from;
 
   for (let count = 0; tag && count < CONFIG_EARLIER_MAX; count++) {
@@ -24,7 +24,7 @@ export async function* readEarlierValues(
 
     tag = response.header('etag')?.replace(/^(W\/)?"|"$/g, '');
     const version = Number(response.header('muster-config-version')) || undefined;
-    yield { text: utf8Text(response.body), tag, epoch, revision, version, layers: [], secret };
+    yield { text: utf8Text(response.body), tag, epoch, cluster, revision, version, layers: [], secret };
   }
 }
 

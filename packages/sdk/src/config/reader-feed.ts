@@ -1,13 +1,17 @@
 import type { Clock, Timer } from '@muster/base';
 import type { AnswerFrame, ConfigSelection } from '@muster/contract';
+import type { MusterError } from '../core/errors.ts';
 import type { Connection } from '../transport/connection.ts';
-import { ConfigFeed, type ConfigStep, type FeedHandlers } from './config-feed.ts';
+import { ConfigFeed, type ConfigStep, type ConfigValue, type FeedHandlers } from './config-feed.ts';
+import { isDeleted, isOfOtherCluster, isRefusal } from './withdrawal.ts';
 
 type Answer = Omit<AnswerFrame, 't' | 'id'>;
 
 type ReaderHandlers = FeedHandlers & {
   /** The trial's lease has lapsed. A step that leads back to the promoted value follows. */
   onLapse(): void;
+  /** The values so far are deleted, refused or those of another cluster. A program may go on with one, but none may start with it. */
+  onWithdrawal(): void;
 };
 
 /**
@@ -16,6 +20,7 @@ type ReaderHandlers = FeedHandlers & {
  */
 export class ReaderFeed {
   readonly #feed: ConfigFeed;
+  readonly #connection: Connection;
   readonly #clock: Clock;
   readonly #handlers: ReaderHandlers;
   #selection: ConfigSelection;
@@ -26,26 +31,33 @@ export class ReaderFeed {
   #lease: Timer | undefined;
   /** The time that the last lease was given. */
   #ttlMs: number | undefined;
+  /** The value that the reader had in its cache when it began. */
+  readonly #cached: ConfigValue | undefined;
+  /** The last promoted value, until it is withdrawn. */
+  #held: ConfigValue | undefined;
+  /** The cluster of the present subscription. */
+  #cluster: string | undefined;
+  /** Whether the cluster of the cached value has answered. */
+  #hasMetCachedCluster = false;
 
   constructor(connection: Connection, selection: ConfigSelection, clock: Clock, handlers: ReaderHandlers) {
     this.#clock = clock;
     this.#handlers = handlers;
     this.#selection = selection;
+    this.#connection = connection;
+    this.#cached = this.#held = handlers.getValue();
     this.#feed = new ConfigFeed(connection, selection, {
       ...handlers,
-      getValue: () => {
-        // A new subscription begins, and the reader must answer its first step by itself.
-        this.#trial = undefined;
-        return handlers.getValue();
-      },
-      onStep: (step, ttlMs) => this.#receive(step, ttlMs),
+      getValue: () => this.#beginSubscription(),
+      onStep: (step, ttlMs) => this.#receive({ ...step, cluster: this.#cluster }, ttlMs),
+      onFailed: (error) => this.#fail(error),
     });
   }
 
   /** See `ConfigFeed.answer`. */
   answer(answer: Answer): void {
     if (this.#trial?.tag === answer.tag) this.#trial.answer = answer;
-    this.#feed.answer(answer);
+    this.#send(answer);
   }
 
   /** See `ConfigFeed.renew`. */
@@ -58,6 +70,44 @@ export class ReaderFeed {
   close(): void {
     this.#endLease();
     this.#feed.close();
+  }
+
+  /** Returns the value that the reader names to the server. */
+  #beginSubscription(): ConfigValue | undefined {
+    // The reader must answer the first step by itself.
+    this.#trial = undefined;
+    this.#cluster = this.#connection.link()?.welcome?.cluster;
+    if (this.#held && isOfOtherCluster(this.#held, this.#cluster)) this.#withdraw();
+    if (this.#cached && !isOfOtherCluster(this.#cached, this.#cluster)) this.#hasMetCachedCluster = true;
+
+    // A running program keeps its newer value through a restore that changes the cluster's id. A cache has no such claim.
+    const value = this.#handlers.getValue();
+    const isFromForeignCache = !this.#hasMetCachedCluster && value?.cluster === this.#cached?.cluster;
+    return isFromForeignCache ? undefined : value;
+  }
+
+  #fail(error: MusterError): void {
+    if (this.#held && isRefusal(error)) this.#withdraw();
+    this.#handlers.onFailed(error);
+  }
+
+  #withdraw(): void {
+    this.#held = undefined;
+    this.#handlers.onWithdrawal();
+  }
+
+  #promote(step: ConfigStep): void {
+    const held = this.#held;
+    const hasNamedTag = this.#selection.reader !== undefined && held?.tag !== undefined;
+    if (held && isDeleted(held, step, hasNamedTag)) this.#withdraw();
+    this.#promoted = step;
+    if (step.text !== undefined) this.#held = step;
+  }
+
+  #send({ fields, ...answer }: Answer): void {
+    const fieldsMax = this.#connection.link()?.welcome?.limits.fields;
+    const isTaken = fields && fieldsMax !== undefined && fields.length <= fieldsMax;
+    this.#feed.answer(isTaken ? { ...answer, fields } : answer);
   }
 
   #receive(step: ConfigStep, ttlMs: number | undefined): void {
@@ -73,20 +123,22 @@ export class ReaderFeed {
     if (step.tag === this.#trial?.tag) return this.#repeatAnswer();
 
     this.#trial = step.trial ? { tag: step.tag } : undefined;
-    if (!step.trial) this.#promoted = step;
+    if (!step.trial) this.#promote(step);
     this.#handlers.onStep(step);
   }
 
   /** A store that was restored cannot tell the promoted value. A value on trial is still not one to keep. */
   #keep({ tag }: ConfigStep): void {
     const kept = this.#handlers.getValue();
-    if (kept && !kept.trial) this.#promoted = { ...kept, tag, step: 'take' };
-    else if (!this.#lease && this.#ttlMs !== undefined) this.#beginLease(this.#ttlMs);
+    if (kept && !kept.trial) {
+      this.#promoted = { ...kept, tag, step: 'take' };
+      this.#held = kept;
+    } else if (!this.#lease && this.#ttlMs !== undefined) this.#beginLease(this.#ttlMs);
   }
 
   /** This shows the server that the reader still has the value. */
   #repeatAnswer(): void {
-    if (this.#trial?.answer) this.#feed.answer(this.#trial.answer);
+    if (this.#trial?.answer) this.#send(this.#trial.answer);
   }
 
   /** The lapse is deferred, so that a renewal which has arrived while the event loop stalled is read first. */
@@ -108,6 +160,7 @@ export class ReaderFeed {
     this.#endLease();
     if (!this.#promoted) return;
 
+    this.#held = this.#promoted;
     this.#handlers.onLapse();
     this.#handlers.onStep(this.#promoted);
     // A server that is still there would otherwise believe that the reader has the trial's value.

@@ -283,7 +283,11 @@ class EventStreams implements Socket {
     const url = `${endpoint}/v1/status`;
     const { status, body } = await transport.request({ method: 'GET', url, headers: this.#headers, signal });
     if (signal.aborted) return;
-    const parsed = parseProblem(utf8Text(body)) as { readonly epoch?: string; readonly revision?: number };
+    const parsed = parseProblem(utf8Text(body)) as {
+      readonly epoch?: string;
+      readonly clusterId?: string;
+      readonly revision?: number;
+    };
     if (parsed.epoch === undefined || parsed.revision === undefined) {
       this.#emit({ t: 'err', problem: parsed } as ServerFrame);
       return this.#fail(`answered ${status}`);
@@ -294,6 +298,7 @@ class EventStreams implements Socket {
       v: WATCH_VERSION,
       session: 'streams',
       epoch: parsed.epoch,
+      cluster: parsed.clusterId,
       rev: parsed.revision,
       heartbeatMs: STREAM_HEARTBEAT_MS,
       limits: { subs: 0, frameBytes: 0, credit: 0, configs: 1 },

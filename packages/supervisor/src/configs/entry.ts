@@ -49,6 +49,7 @@ export class Entry {
     service: ServiceSpec,
     reader: ReaderName | undefined,
     saved: ConfigValue | undefined,
+    onWithdrawal: () => void,
   ): void {
     this.#subscription = host.registry.followConfig(service, this.spec, {
       reader,
@@ -58,6 +59,11 @@ export class Entry {
         this.offer = value;
       },
       onTake: (value) => this.#take(value),
+      onWithdrawal: () => {
+        this.#heard = this.wanted = this.promoted = this.offer = undefined;
+        onWithdrawal();
+        this.#loop.wake();
+      },
       onLapse: () =>
         host.say(
           `${service.key} returns to the promoted ${this.spec.source.join(', ')}, because the registry no longer watches the trial`,

@@ -4,7 +4,7 @@ import type { ServiceSpec } from '../core/service-spec.ts';
 import type { Delivery } from '../instance/instance.ts';
 import { Checks, type Verdict } from './checks.ts';
 import type { Failures } from './failures.ts';
-import { areSameVersions, haveSameTexts, isComplete, NO_VALUE } from './values.ts';
+import { haveSameTexts, isComplete, NO_VALUE } from './values.ts';
 
 /** What the replicas of one `ServiceSpec` know together: which values have worked, have passed their checks, or have failed. */
 export class History {
@@ -36,16 +36,22 @@ export class History {
 
   /** Prepares the start of a program with promoted values that have passed the checks. A job cannot show more, and must not run twice. */
   admit(values: ConfigValues): Delivery {
-    if (!this.hasFallback || this.spec.kind === 'job') this.noteWorking(values);
+    if (!this.hasFallback || this.spec.kind === 'job' || haveSameTexts(values, this.working))
+      this.noteWorking(values);
     return { values, isOnProbation: !haveSameTexts(values, this.working) };
   }
 
   /** Takes only promoted values. */
   noteWorking(values: ConfigValues): void {
-    if (areSameVersions(values, this.working)) return;
+    if (values.every((value, index) => value === this.working[index])) return;
     this.working = values;
     for (const [index, entry] of this.spec.configs.entries())
       this.#configs.save(this.spec, entry, values[index] ?? NO_VALUE);
+  }
+
+  /** Ends the cached value of the entry with this index. */
+  withdraw(index: number): void {
+    this.noteWorking(this.working.with(index, NO_VALUE));
   }
 
   cancelChecks(): void {

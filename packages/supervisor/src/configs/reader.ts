@@ -71,7 +71,7 @@ export class Reader {
     const name = spec.kind === 'job' ? undefined : { id: this.#host.createId(spec), instanceId };
     for (const [index, entry] of this.#entries.entries()) {
       const saved = working[index]?.text === undefined ? undefined : working[index];
-      entry.open(this.#host, spec, name, saved);
+      entry.open(this.#host, spec, name, saved, () => this.history.withdraw(index));
     }
   }
 
@@ -247,8 +247,16 @@ export class Reader {
       return;
 
     instance.delivery = { values, isOnProbation };
-    if (!isOnProbation) this.history.noteWorking(values);
+    if (!isOnProbation) this.history.noteWorking(this.#omitWithdrawn(values));
     this.#loop.wake();
+  }
+
+  /** A program may still run with a value that was withdrawn, so only the promoted one fills an empty place in the cache. */
+  #omitWithdrawn(values: ConfigValues): ConfigValues {
+    return values.map((value, index) => {
+      const isVacant = this.history.working[index]?.text === undefined;
+      return isVacant && value.text !== this.#entries[index]?.promoted?.text ? NO_VALUE : value;
+    });
   }
 
   #detectHarm(instance: Instance): void {

@@ -278,13 +278,15 @@ export type Following = {
   onTake(value: ConfigValue): void;
   /** The registry no longer watches the value on trial. The promoted value follows, also if the registry is away. */
   onLapse(): void;
+  /** The values so far are deleted, refused or those of another cluster. A program may go on with one, but none may start with it. */
+  onWithdrawal(): void;
   /** The registry refuses the subscription, which is tried again, or has only an older value. */
   onRefusal(reason: string): void;
 };
 
 export type ConfigAnswer = {
   readonly state: 'checking' | 'accepted' | 'taking' | 'taken' | 'refused' | 'failed';
-  /** Why the value is refused, or has failed. */
+  /** Why the value is refused, or has failed. It quotes no value and no field of a secret. */
   readonly reason?: string;
   /** Whether the instance is busy, and does not count its answers. */
   readonly isUncounted?: boolean;
@@ -365,6 +367,6 @@ export interface Configs {
   check(spec: ServiceSpec, values: ConfigValues): Command;
   /** Returns what `save` has last got for the same service, registry, namespace, lane and source, also in an earlier process. */
   readSaved(spec: ServiceSpec, entry: ConfigSpec): ConfigValue | undefined;
-  /** Keeps a promoted value that works. It never throws. */
+  /** Keeps a promoted value that works. A value without a text ends what was kept. It never throws. */
   save(spec: ServiceSpec, entry: ConfigSpec, value: ConfigValue): void;
 }

@@ -5,6 +5,8 @@ import type { ConfigDiff, ConfigDifference } from '@muster/contract';
 import { structuredPatch } from 'diff';
 import { count } from '../../print/config-words.ts';
 
+/** The registry has this in place of the names of a secret's fields. */
+const HIDDEN = '(hidden)';
 const CONTEXT_LINES = 2;
 /** Finding the changed lines takes quadratic time in their number. Beyond this, all lines of both texts are shown. */
 const CHANGED_LINES_MAX = 2000;
@@ -22,10 +24,10 @@ function formatDifference({ path, change, before, after }: ConfigDifference): st
   const isText = former !== undefined && latter !== undefined && `${former}${latter}`.includes('\n');
   if (isText) return compareLines(path, former, latter);
 
-  const label = path === '' ? '' : `${path}: `;
+  const label = path === '' || path === HIDDEN ? '' : `${path}: `;
   return [
-    ...(change === 'added' ? [] : [`- ${label}${before ?? '(hidden)'}`]),
-    ...(change === 'removed' ? [] : [`+ ${label}${after ?? '(hidden)'}`]),
+    ...(change === 'added' ? [] : [`- ${label}${before ?? HIDDEN}`]),
+    ...(change === 'removed' ? [] : [`+ ${label}${after ?? HIDDEN}`]),
   ];
 }
 

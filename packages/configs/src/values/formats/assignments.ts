@@ -1,7 +1,7 @@
 /** The variables of merged layers, and what each `${NAME}` in a `.env` among them refers to. */
 import { extendPath } from '@muster/contract';
 import { type Leaf, putLeaf } from '../syntax/flat.ts';
-import { ConfigMistake, describeField } from '../syntax/mistake.ts';
+import { ConfigMistake, describeField, markName } from '../syntax/mistake.ts';
 import { type Collection, type Field, isNull, type Node } from '../syntax/syntax.ts';
 import type { EnvScalar } from './read-env.ts';
 
@@ -92,7 +92,7 @@ function listLeaves(root: Node): Map<string, Leaf> {
   const visit = (name: string, path: string, field: Field): void => {
     if (field.node.kind !== 'map') {
       if (!isNull(field.node)) checkName(name, path);
-      putLeaf(leaves, name, { path, field }, `would both set ${name}`);
+      putLeaf(leaves, name, { path, field }, `would both set ${markName(name)}`);
       return;
     }
     for (const [step, inner] of field.node.fields)

@@ -1,4 +1,4 @@
-import { ConfigMistake } from '../syntax/mistake.ts';
+import { ConfigMistake, markName } from '../syntax/mistake.ts';
 import { readComments } from '../syntax/splices.ts';
 import type { Field, Origin, Scalar, Source, Step } from '../syntax/syntax.ts';
 import { parseEnvFile } from './env-file.ts';
@@ -14,7 +14,7 @@ export const restoreDollars = (template: string): string => template.replace(/\u
 /** The last of a repeated name wins. Nothing is expanded. Throws a `ConfigMistake`. */
 export function readEnv(text: string, origin: Origin): Source {
   const fail = (line: number, problem: string): never => {
-    throw new ConfigMistake(problem, line);
+    throw new ConfigMistake(problem.replace(/^\S+(?=: expected)/, markName), line);
   };
   const protect = (literal: string) => literal.replaceAll('$', LITERAL_DOLLAR);
 

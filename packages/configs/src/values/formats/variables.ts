@@ -1,7 +1,7 @@
 /** A value as environment variables. A server lists them, and `musterd` decides whether its program may get them. */
 import { createObject, utf8 } from '@muster/base';
 import { DEPTH_MAX, VALUE_BYTES_MAX } from '../syntax/limits.ts';
-import { ConfigMistake, describeField } from '../syntax/mistake.ts';
+import { ConfigMistake, describeField, markName } from '../syntax/mistake.ts';
 import { type Node, toNode, toTree } from '../syntax/syntax.ts';
 import { readTree, writeTree } from '../syntax/tree.ts';
 import { type Assignment, listAssignments } from './assignments.ts';
@@ -98,7 +98,7 @@ export function toVariables(json: string): Record<string, string> {
     : listVariables(toNode(readTree(json), { format: 'json', rank: 0 }), []);
   for (const { name, value, path } of variables) {
     const problem = findProblem(name, value);
-    if (problem) throw new ConfigMistake(`${describeField(path)} would set ${name}, ${problem}`);
+    if (problem) throw new ConfigMistake(`${describeField(path)} would set ${markName(name)}, ${problem}`);
   }
   return createObject(variables.map(({ name, value }) => [name, value]));
 }
@@ -106,7 +106,7 @@ export function toVariables(json: string): Record<string, string> {
 function findProblem(name: string, value: string): string | undefined {
   if (SET_BY_MUSTER.test(name.toUpperCase())) return 'which only Muster sets';
   if (LOADS_CODE.test(name.toUpperCase()))
-    return `which loads code, so a configuration may not set it. Rename the field, and let the service pass it on: environment: { ${name}: "\${OTHER_NAME}" }`;
+    return `which loads code, so a configuration may not set it. Rename the field, and let the service pass it on: environment: { ${markName(name)}: "\${OTHER_NAME}" }`;
   if (value.includes('\0')) return 'but a variable cannot hold the character NUL';
   if (utf8(`${name}=${value}`).length > VARIABLE_BYTES_MAX)
     return `but a variable may have ${VARIABLE_BYTES_MAX} bytes: deliver it as a file`;

@@ -14,6 +14,7 @@ import { getCertificate, readBearerToken, withSchemeAdvice } from '../../http/cr
 import { HttpCaller } from '../../http/http-caller.ts';
 import type { NodeEnv } from '../../http/node-bindings.ts';
 import { abortResponseIn } from '../../http/open-requests.ts';
+import { isFromPage } from '../../http/origin-policy.ts';
 import { problemResponse, type Violation } from '../../http/problem-details.ts';
 import { type Reply, toResponse, varyBy } from '../../http/reply.ts';
 import { clientIdIn } from '../../http/request-body.ts';
@@ -95,6 +96,7 @@ export class V1Request<Op extends OperationId> {
     );
     if (call.token !== undefined && call.token === certificate)
       Object.assign(call, { certificate: getCertificate(incoming?.socket) });
+    if (isFromPage((name) => this.header(name))) Object.assign(call, { isPage: true });
     this.serializable = (this.query as { readonly consistency?: string }).consistency === 'serializable';
     this.call = this.serializable ? context.leaderlessCall(call) : call;
   }

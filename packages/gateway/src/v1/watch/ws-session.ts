@@ -3,6 +3,7 @@
 import type { IncomingMessage } from 'node:http';
 import { abortedWhen, type BudgetShare, keyCharge, LIMITS, Limiter } from '@muster/admission';
 import type { Timer } from '@muster/base';
+import { FIELDS_MAX } from '@muster/configs';
 import {
   type ClientFrame,
   CloseCode,
@@ -18,7 +19,7 @@ import type { CallOptions } from '@muster/kv';
 import type { SocketClient } from '@muster/registry';
 import type { RawData, WebSocket } from 'ws';
 import { socketToken } from '../../http/credentials.ts';
-import { isBrowser } from '../../http/origin-policy.ts';
+import { isBrowser, isFromPage } from '../../http/origin-policy.ts';
 import { badRequest, toProblem } from '../../http/problem-details.ts';
 import { getClientId } from '../../http/request-body.ts';
 import { pingFrame, textFrame } from '../../outbox/framing.ts';
@@ -76,6 +77,7 @@ export class WsSession {
   readonly #configs: ConfigSubscriptions;
   readonly #hooks: SessionHooks;
   readonly #self: SocketClient;
+  readonly #isPage: boolean;
   /** Frames that arrived before `welcome` was sent. */
   #early: ClientFrame[] = [];
   #earlyBytes = 0;
@@ -120,6 +122,7 @@ export class WsSession {
     this.#self = this.#context.registry.trackSocket(request.socket.remoteAddress ?? '');
     this.#self.onTrial = (frame) => this.#control(frame);
     this.#heardAtMs = this.#context.clock.nowMs();
+    this.#isPage = isFromPage((name) => request.headers[name]?.toString());
     this.#token = socketToken(request.headers) ?? certificate;
     this.#hooks = {
       context: this.#context,
@@ -238,12 +241,14 @@ export class WsSession {
     }
     this.#state = 'welcoming';
     const context = this.#context;
+    let cluster: string;
     try {
       const caller = abortedWhen(this.#hooks.clientId, () => this.#ended());
       const header = await context.checkLogin({ ...context.leaderlessCall(this.#call()), caller });
       if (this.#ended()) return;
       this.#epoch = context.getEpoch(header);
       this.#newest = getRevision(header);
+      cluster = idToHex(header.clusterId);
     } catch (error) {
       if (this.#ended()) return;
       this.#control({ t: 'err', problem: toProblem(error) });
@@ -267,9 +272,18 @@ export class WsSession {
       v: WATCH_VERSION,
       session: context.prng.uint64().toString(16).padStart(16, '0'),
       epoch: this.#epoch,
+      cluster,
       rev: this.#newest,
       heartbeatMs,
-      limits: { subs, configs, frameBytes, credit, leases: RENEW_IDS_MAX, ...(reportMs && { reportMs }) },
+      limits: {
+        subs,
+        configs,
+        fields: FIELDS_MAX,
+        frameBytes,
+        credit,
+        leases: RENEW_IDS_MAX,
+        ...(reportMs && { reportMs }),
+      },
     });
     this.#state = 'open';
     const early = this.#early;
@@ -279,7 +293,8 @@ export class WsSession {
   }
 
   #call(): CallOptions {
-    return this.#context.callOptions(undefined, this.#token, undefined, this.#self.address);
+    const call = this.#context.callOptions(undefined, this.#token, undefined, this.#self.address);
+    return this.#isPage ? { ...call, isPage: true } : call;
   }
 
   #ended(): boolean {

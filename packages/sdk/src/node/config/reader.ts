@@ -1,21 +1,26 @@
 import { deferred, sleep } from '@muster/base';
 import { type AnswerFrame, type ConfigSelection, parseAnyNames } from '@muster/contract';
 import type { Client } from '../../client.ts';
-import { checkValue } from '../../config/check-value.ts';
 import type { ConfigStep, ConfigValue } from '../../config/config-feed.ts';
 import { readEarlierValues } from '../../config/earlier-values.ts';
 import { describeInvalid, type LiveConfig } from '../../config/live-config.ts';
 import { ReaderFeed } from '../../config/reader-feed.ts';
 import { closedError, MusterError } from '../../core/errors.ts';
 import type { Logger } from '../../core/events.ts';
-import { CACHE_FALLBACK_MS, CONFIG_PROGRESS_MS, CONFIG_REASON_CHARS_MAX } from '../../core/limits.ts';
+import {
+  CACHE_FALLBACK_MS,
+  CONFIG_IGNORED,
+  CONFIG_PROGRESS_MS,
+  CONFIG_REASON_CHARS_MAX,
+} from '../../core/limits.ts';
 import type { StandardSchema } from '../../kv/codec.ts';
 import type { Connection } from '../../transport/connection.ts';
 import { isSameStore } from '../discovery/cached-view.ts';
 import { nodeClock } from '../process/node-clock.ts';
+import { adviseRepair } from './advice.ts';
 import { listIgnoredPaths } from './ignored-paths.ts';
+import { checkForReader, type Refusal } from './refusals.ts';
 import { describeNewRounding } from './rounded-numbers.ts';
-import { nameRulesByMessage } from './rule-messages.ts';
 import type { SavedConfig, SavedValue } from './saved-config.ts';
 import { TriedConfig } from './tried-config.ts';
 
@@ -34,12 +39,18 @@ type ReaderOptions<T> = {
   readonly onClosed: () => void;
 };
 
-type Answer = Pick<AnswerFrame, 'state' | 'reason' | 'ignored'>;
+type Answer = Pick<AnswerFrame, 'state' | 'reason' | 'fields' | 'ignored'>;
 
-type Verdict<T> = { readonly value: T; readonly ignored: readonly string[] } | { readonly reason: string };
+type Verdict<T> = { readonly value: T; readonly ignored: readonly string[] } | Refusal;
 
 const LOST = 'it is missing since the registry was wiped or restored: write it again';
 const LAPSED = 'the registry no longer watches the value on trial, so the promoted one is used';
+
+const refuseInOwnWords = (reason: string): Answer => ({ state: 'refused', reason, fields: [] });
+
+/** A frame that is too large would end the socket. */
+const fits = (fields: Answer['fields']): fields is readonly string[] =>
+  fields?.every((name) => name.length <= CONFIG_IGNORED.charsMax) === true;
 
 /**
  * Follows configurations for a program, and answers for it. It handles one step at a time. The protocol is by state, so of the
@@ -65,6 +76,8 @@ export class ConfigReader<T> {
   #isBusy = false;
   #isClosed = false;
   #refusal: string | undefined;
+  /** The latest removal of the saved value. */
+  #removal: Promise<void> | undefined;
 
   constructor(options: ReaderOptions<T>) {
     const selection = options.select();
@@ -76,6 +89,7 @@ export class ConfigReader<T> {
       getValue: () => this.#config.source ?? this.#saved,
       onStep: (step) => this.#enqueue(step),
       onLapse: () => options.logger.warn(`Muster: config/${this.#names}: ${LAPSED}`),
+      onWithdrawal: () => this.#dropSaved(),
       onFailed: (error) => this.#onFailed(error),
     });
     if (!options.saved) return;
@@ -97,8 +111,21 @@ export class ConfigReader<T> {
     this.#answered?.abort();
     this.#feed.close();
     this.#options.onClosed();
-    if (!this.#config.source) this.#started.reject(error ?? closedError('the configuration'));
-    else this.#started.resolve(this.#config);
+    if (this.#config.source) this.#started.resolve(this.#config);
+    else void this.#rejectStart(error ?? closedError('the configuration'));
+  }
+
+  /** The rejection may end the process, which must not leave a withdrawn value in its cache. */
+  async #rejectStart(error: MusterError): Promise<void> {
+    await this.#removal;
+    this.#started.reject(error);
+  }
+
+  #dropSaved(): void {
+    this.#answered?.abort();
+    this.#saved = undefined;
+    this.#waiting = [];
+    this.#removal = this.#options.cache?.remove();
   }
 
   #onFailed(error: MusterError): void {
@@ -157,12 +184,12 @@ export class ConfigReader<T> {
 
   async #onOffer(offer: ConfigStep): Promise<void> {
     const verdict = await this.#checkOffer(offer);
-    if ('reason' in verdict) this.#answer(offer, { state: 'refused', reason: verdict.reason });
+    if ('reason' in verdict) this.#answer(offer, { state: 'refused', ...verdict });
     else this.#answer(offer, { state: 'accepted', ignored: verdict.ignored });
   }
 
   async #onTake(step: ConfigStep): Promise<void> {
-    const answer: Answer = this.#isLost(step) ? { state: 'refused', reason: LOST } : await this.#take(step);
+    const answer = this.#isLost(step) ? refuseInOwnWords(LOST) : await this.#take(step);
     this.#answer(step, answer);
     const reason = answer.state === 'refused' ? answer.reason : undefined;
     if (reason !== undefined && !this.#config.source && !(await this.#takeEarlier(step)))
@@ -190,7 +217,9 @@ export class ConfigReader<T> {
 
   /** Takes the latest valid value before `refused`, or else the saved one. Returns whether there was any. */
   async #takeEarlier(refused: ConfigStep): Promise<boolean> {
-    for await (const earlier of readEarlierValues(this.#options.client, this.#options.select(), refused)) {
+    const { client, select } = this.#options;
+    const isDeleted = refused.text === undefined;
+    for await (const earlier of isDeleted ? [] : readEarlierValues(client, select(), refused)) {
       if (this.#isClosed || (await this.#take(earlier)).state !== 'refused') break;
     }
     if (!this.#config.source && (this.#saved?.isForeign || !(await this.#takeSaved()))) return false;
@@ -207,16 +236,20 @@ export class ConfigReader<T> {
 
   async #take(source: ConfigValue): Promise<Answer> {
     const config = this.#config;
+    const removal = this.#removal;
     if (this.#taken && source.text === config.source?.text) config.set(source, config.value);
     else {
       const verdict = await this.#check(source);
-      if ('reason' in verdict) return { state: 'refused', reason: verdict.reason };
-      if (this.#isClosed) return { state: 'refused', reason: 'the reader has left' };
+      if ('reason' in verdict) return { state: 'refused', ...verdict };
+      if (this.#isClosed) return refuseInOwnWords('the reader has left');
       const reason = await config.try(source, verdict.value);
-      this.#taken = reason ? { state: 'failed', reason } : { state: 'taken', ignored: verdict.ignored };
+      this.#taken = reason
+        ? { state: 'failed', reason, fields: [] }
+        : { state: 'taken', ignored: verdict.ignored };
     }
 
-    if (!source.trial && source !== this.#options.saved) this.#options.cache?.save(source);
+    const isWithdrawn = removal !== this.#removal;
+    if (!source.trial && !isWithdrawn && source !== this.#options.saved) this.#options.cache?.save(source);
     return this.#taken;
   }
 
@@ -225,8 +258,7 @@ export class ConfigReader<T> {
     const verdict = await this.#check(offer);
     if ('reason' in verdict) return verdict;
 
-    const reason = describeNewRounding(offer.text ?? '', this.#config.source?.text ?? '', verdict.value);
-    return reason ? { reason } : verdict;
+    return describeNewRounding(offer.text ?? '', this.#config.source?.text ?? '', verdict.value) ?? verdict;
   }
 
   async #check({ text }: ConfigValue): Promise<Verdict<T>> {
@@ -235,22 +267,23 @@ export class ConfigReader<T> {
       written = text === undefined ? undefined : parseAnyNames(text);
     } catch {
       // Only a cache that somebody has edited holds such a text.
-      return { reason: 'it is not JSON' };
+      return { reason: 'it is not JSON', fields: [] };
     }
-    const { schema } = this.#options;
-    const checked = await checkValue(written, schema && nameRulesByMessage(schema));
+    const checked = await checkForReader(written, this.#options.schema);
     return 'reason' in checked ? checked : { ...checked, ignored: listIgnoredPaths(written, checked.value) };
   }
 
-  #answer({ tag }: ConfigStep, { state, reason, ignored = [] }: Answer): void {
-    const why = reason && { reason: reason.slice(0, CONFIG_REASON_CHARS_MAX) };
+  #answer({ tag }: ConfigStep, { state, reason, fields, ignored = [] }: Answer): void {
+    const why = reason && {
+      reason: reason.slice(0, CONFIG_REASON_CHARS_MAX),
+      ...(fits(fields) && { fields }),
+    };
     const uncounted = this.#options.isUncounted();
     this.#feed.answer({ tag, state, uncounted, ...why, ...(ignored.length > 0 && { ignored }) });
   }
 
   #createInvalidError(step: ConfigStep, reason: string): MusterError {
-    const command = `npx --no-install musterd ctl config set ${this.#names.at(-1)} '{…}'`;
-    const remedy = `write a valid value, for example with: ${command}`;
+    const remedy = adviseRepair(this.#options.select(), step);
     return new MusterError('INVALID_CONFIG', `${describeInvalid(this.#names, step, reason)}; ${remedy}`);
   }
 }

@@ -8,11 +8,11 @@ const PROBLEM = 'JavaScript would round this number, so write it as a string';
 
 test('a reason names each field with a new number that is rounded, and no value', () => {
   const text = `{"old":${LONG}2,"exact":1.50,"ids":[1,${LONG}],"a.b":1e400}`;
-  assert.equal(
-    describeNewRounding(text, `[${LONG}2]`, JSON.parse(text)),
-    `ids[1]: ${PROBLEM}; ["a.b"]: ${PROBLEM}`,
-  );
-  assert.equal(describeNewRounding(LONG, '', ROUNDED), PROBLEM);
+  assert.deepEqual(describeNewRounding(text, `[${LONG}2]`, JSON.parse(text)), {
+    reason: `ids[1]: ${PROBLEM}; ["a.b"]: ${PROBLEM}`,
+    fields: ['ids', 'a.b'],
+  });
+  assert.equal(describeNewRounding(LONG, '', ROUNDED)?.reason, PROBLEM);
 });
 
 test('a number counts wherever the schema has put it, also as a string or a bigint', () => {
@@ -24,7 +24,7 @@ test('a number counts wherever the schema has put it, also as a string or a bigi
     new Map([[1, ROUNDED]]),
   ];
   for (const output of outputs)
-    assert.equal(describeNewRounding(`{"id":${LONG}}`, '', output), `id: ${PROBLEM}`);
+    assert.equal(describeNewRounding(`{"id":${LONG}}`, '', output)?.reason, `id: ${PROBLEM}`);
 });
 
 test('a number that the schema drops does not count, also beside its digits in a string', () => {

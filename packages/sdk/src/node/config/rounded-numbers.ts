@@ -1,8 +1,9 @@
 /** Finds the numbers of an offered configuration that would reach the program with other digits. */
 import { extendPath, JsonText, parseExactJson } from '@muster/contract';
 import { findRoundedNumbers } from '@muster/contract/client';
+import type { Refusal } from './refusals.ts';
 
-type WrittenNumber = { readonly path: string; readonly digits: string };
+type WrittenNumber = { readonly path: readonly (string | number)[]; readonly digits: string };
 
 const PROBLEM = 'JavaScript would round this number, so write it as a string';
 
@@ -10,24 +11,29 @@ const PROBLEM = 'JavaScript would round this number, so write it as a string';
  * Returns the reason to refuse the text `offered`, of which the schema has made `output`. The reason quotes no value.
  * A number that the text `inUse` has too is no reason, because it would hold up every later change.
  */
-export function describeNewRounding(offered: string, inUse: string, output: unknown): string | undefined {
+export function describeNewRounding(offered: string, inUse: string, output: unknown): Refusal | undefined {
   const added = new Set(findRoundedNumbers(offered));
   for (const digits of findRoundedNumbers(inUse)) added.delete(digits);
   if (added.size === 0) return undefined;
 
   const kept = collectScalars(output);
-  const reasons = listInexactNumbers(parseExactJson(offered), '')
+  const paths = listInexactNumbers(parseExactJson(offered), [])
     .filter(({ digits }) => added.has(digits) && kept.has(String(Number(digits))))
-    .map(({ path }) => (path ? `${path}: ${PROBLEM}` : PROBLEM));
-  return reasons.join('; ') || undefined;
+    .map(({ path }) => path);
+  if (paths.length === 0) return undefined;
+
+  const reasons = paths.map((path) =>
+    path.length > 0 ? `${path.reduce(extendPath, '')}: ${PROBLEM}` : PROBLEM,
+  );
+  return { reason: reasons.join('; '), fields: paths.flat().filter((step) => typeof step === 'string') };
 }
 
-function listInexactNumbers(value: unknown, path: string): WrittenNumber[] {
+function listInexactNumbers(value: unknown, path: WrittenNumber['path']): WrittenNumber[] {
   if (value instanceof JsonText) return [{ path, digits: value.text }];
   if (typeof value !== 'object' || value === null) return [];
 
   const members = Array.isArray(value) ? [...value.entries()] : Object.entries(value);
-  return members.flatMap(([step, member]) => listInexactNumbers(member, extendPath(path, step)));
+  return members.flatMap(([step, member]) => listInexactNumbers(member, [...path, step]));
 }
 
 /** Returns the texts of all numbers and strings in `output`. A schema may move a number, or turn it into a string or a bigint after it was rounded. */

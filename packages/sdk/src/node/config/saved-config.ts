@@ -19,6 +19,7 @@ export class SavedConfig {
   readonly #key: string;
   /** Before there were layers, a name had this key in every namespace. */
   readonly #plainKey: string;
+  #hasLoadedPlainKey = false;
 
   constructor(
     cache: CacheFile,
@@ -37,15 +38,22 @@ export class SavedConfig {
     const saved = own ?? (await this.#cache.loadConfig(this.#plainKey));
     // An entry with a tag belongs to the namespace of its key.
     if (!saved || (!own && saved.tag)) return undefined;
+    this.#hasLoadedPlainKey = !own;
 
-    const { text, tag, epoch, revision, version, layers = [], savedAt } = saved;
+    const { text, tag, epoch, cluster, revision, version, layers = [], secret, savedAt } = saved;
     const isForeign = !isSameCluster(this.#endpoints, saved);
     const claim = isForeign ? undefined : tag;
-    return { text: text ?? undefined, tag: claim, epoch, revision, version, layers, savedAt, isForeign };
+    const origin = { epoch, cluster, revision, savedAt, isForeign };
+    return { text: text ?? undefined, tag: claim, version, layers, secret, ...origin };
   }
 
-  save({ text, tag, epoch, revision, version, layers }: ConfigValue): void {
-    const origin = { savedAt: Date.now(), endpoints: this.#endpoints.urls, epoch, revision };
-    this.#cache.saveConfig(this.#key, { ...origin, text: text ?? null, tag, version, layers });
+  save({ text, tag, epoch, cluster, revision, version, layers, secret }: ConfigValue): void {
+    const origin = { savedAt: Date.now(), endpoints: this.#endpoints.urls, epoch, cluster, revision };
+    this.#cache.saveConfig(this.#key, { ...origin, text: text ?? null, tag, version, layers, secret });
+  }
+
+  /** Resolves when the file no longer has the value. */
+  remove(): Promise<void> {
+    return this.#cache.removeConfigs(this.#hasLoadedPlainKey ? [this.#key, this.#plainKey] : [this.#key]);
   }
 }

@@ -31,10 +31,14 @@ export type Saved = Origin & {
 };
 /** The last valid text of a configuration, or `null` if it did not exist. Entries of earlier releases have only the text. */
 type SavedConfig = Origin &
-  Partial<Pick<ConfigValue, 'tag' | 'version' | 'layers'>> & { readonly text: string | null };
+  Partial<Pick<ConfigValue, 'tag' | 'cluster' | 'version' | 'layers' | 'secret'>> & {
+    readonly text: string | null;
+  };
 type CacheRecord = Saved | SavedConfig;
 
 const FORMAT = 'muster-cache-1';
+/** A view without instances is not kept, so this removes any entry. */
+const NOTHING: Saved = { savedAt: 0, endpoints: [], epoch: '', revision: 0, instances: [] };
 /** The writer rests longer after a larger file, so that a large service costs no more each second than a small one. */
 const CHARS_PER_MS = 500;
 
@@ -53,6 +57,10 @@ export class CacheFile {
   /** Configurations share a recent read, because a program may open thousands of them, one after the other. */
   #lately: Promise<(key: string) => CacheRecord | undefined> | undefined;
   #writing: Promise<void> | undefined;
+  /** Ends the writer's pause. */
+  #rest: AbortController | undefined;
+  /** Those who wait for the next write. */
+  readonly #urgent: (() => void)[] = [];
   readonly #warned = new Set<string>();
 
   constructor(path: string | URL, namespace: string | undefined, logger: Logger) {
@@ -98,9 +106,21 @@ export class CacheFile {
     this.#note(key, () => saved);
   }
 
+  /** Resolves when the file no longer has these configurations. The writer does not rest before that. */
+  async removeConfigs(keys: readonly string[]): Promise<void> {
+    if (this.#closed.signal.aborted) return;
+    for (const key of keys) this.#note(key, () => NOTHING);
+
+    const written = new Promise<void>((resolve) => this.#urgent.push(resolve));
+    this.#rest?.abort();
+    await written;
+    this.#lately = undefined;
+  }
+
   /** Writes what is pending, and ignores later changes. */
   async close(): Promise<void> {
     this.#closed.abort();
+    this.#rest?.abort();
     await this.#writing;
   }
 
@@ -137,13 +157,18 @@ export class CacheFile {
       this.#changed.clear();
       const text = JSON.stringify({ format: FORMAT, views: keepNewest([...views]) });
       const restMs = Math.max(CACHE_WRITE_MS, text.length / CHARS_PER_MS);
+      const waiting = this.#urgent.splice(0);
+      this.#rest = new AbortController();
+      if (this.#closed.signal.aborted) this.#rest.abort();
       await this.#replace(text);
+      for (const resolve of waiting) resolve();
+
       // The pause differs between processes that started together, and may just have overwritten each other's views.
-      await sleep(nodeClock, restMs * (1 + Math.random() / 2), this.#closed.signal);
+      await sleep(nodeClock, restMs * (1 + Math.random() / 2), this.#rest.signal);
       if (this.#closed.signal.aborted && this.#changed.size === 0) break;
       views = await this.#read();
       for (const [key, current] of this.#closed.signal.aborted ? [] : written)
-        if (views.size > 0 && views.size < TRACKED_SERVICES_MAX && !views.has(key))
+        if (views.size > 0 && views.size < TRACKED_SERVICES_MAX && !views.has(key) && !this.#changed.has(key))
           this.#changed.set(key, current);
     }
     this.#writing = undefined;
