@@ -57,7 +57,7 @@ const COMMANDS = groupCommands<Branch>({
     {
       name: 'run',
       summary: 'Runs a program as an instance of a service',
-      load: async () => (await import('./supervisor/run.ts')).RUN,
+      load: async () => (await import('./application/run.ts')).RUN,
     },
     {
       name: 'proxy',

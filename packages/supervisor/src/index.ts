@@ -1,6 +1,7 @@
 export { LoneService } from './application/lone-service.ts';
 export type { Replica, ReplicaStatus } from './application/replica.ts';
 export { checkPortFree } from './application/replica-set.ts';
+export { describeSuccess } from './application/restart.ts';
 export { describeRollback, type RestartOptions } from './application/restart-plan.ts';
 export { Supervisor } from './application/supervisor.ts';
 export { SupervisorError } from './application/supervisor-error.ts';
@@ -9,5 +10,5 @@ export type * from './core/host.ts';
 export { describeEnding } from './core/host.ts';
 export { MainLoop } from './core/main-loop.ts';
 export type * from './core/service-spec.ts';
-export { speaksHttp, takesCalls } from './core/service-spec.ts';
+export { adviseKinds, speaksHttp, spellField, takesCalls } from './core/service-spec.ts';
 export { describeCut, type Stop } from './instance/stop.ts';

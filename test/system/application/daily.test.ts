@@ -86,7 +86,7 @@ describe('musterd up', { concurrency: 3 }, () => {
     project.write({ web, worker });
     const up = project.spawn('up', ...project.portFlags);
     const [advice] = await awaitOutput(up, /worker is not registered yet.*\n/);
-    assert.match(advice, /give its service `port: NUMBER`.* give it `register: false`/);
+    assert.match(advice, /give it `port: NUMBER`.* give it `worker: true`, or `job: true`/);
     assert.doesNotMatch(advice, /--port/);
 
     project.write({ web: { ...web, port }, worker: { ...worker, register: false } });

@@ -9,6 +9,7 @@ import { connect } from 'node:tls';
 import { parse } from 'yaml';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
+import { skipWithout } from '../../support/debian.ts';
 import { readEnvFile } from '../../support/env-file.ts';
 import { startOf } from '../../support/member-config.ts';
 import { freePorts } from '../../support/ports.ts';
@@ -208,4 +209,31 @@ it("writes a service's unit, which drains at a stop and hands its command on as 
   for (const expected of [`ExecStart=/usr/bin/env musterd ${command}`, ...settings, ...folders])
     assert.ok(unit.split('\n').includes(expected), `expected ${expected} in:\n${unit}`);
   assert.doesNotMatch(unit, /of-the-admin/);
+});
+
+it("writes a worker's unit, and a job's with its timer, which systemd accepts", {
+  skip: skipWithout('systemd'),
+}, () => {
+  const cwd = temporaryDirectory('init');
+  const env = { ...process.env, MUSTER_ENDPOINTS: 'http://10.0.0.11:2379' };
+  const init = (line: string) =>
+    spawnSync(process.execPath, [MUSTERD, 'init', 'service', ...line.split(' ')], {
+      cwd,
+      env,
+      encoding: 'utf8',
+    });
+  const read = (name: string) => readFileSync(join(cwd, name), 'utf8');
+
+  assert.equal(init('mailer --worker --start-period 5m --directory /srv/mail -- work').stderr, '');
+  assert.match(read('mailer.service'), /^ExecStart=.* run mailer --worker=true --start-period=5m -- work$/m);
+  assert.match(read('mailer.service'), /^WorkingDirectory=\/srv\/mail$.*^TimeoutStartSec=330$/ms);
+
+  assert.match(init('billing --job --schedule monthly -- bill').stdout, /enable --now billing\.timer$/m);
+  assert.match(read('billing.timer'), /^OnCalendar=monthly$/m);
+  assert.match(read('billing.service'), /^Type=oneshot$/m);
+  assert.doesNotMatch(read('billing.service'), /^(Restart|TimeoutStartSec|SuccessExitStatus|WantedBy)=/m);
+
+  const verify = spawnSync('systemd-analyze', ['verify', ...readdirSync(cwd)], { cwd, encoding: 'utf8' });
+  assert.deepEqual([verify.status, verify.stderr.match(/.*(mailer|billing).*/)], [0, null]);
+  assert.match(init('twice --worker --per-version -- work').stderr, /side by side/);
 });

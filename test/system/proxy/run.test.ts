@@ -104,7 +104,7 @@ describe('musterd run', () => {
     const [port] = await freePorts(1);
     const child = run(['--upstream', 'orders', '--port', `${port}`], ['sleep', '60']);
     const [notice] = await awaitOutput(child, /is not registered yet.*nothing answers.*\n/);
-    assert.match(notice, /That is fine if it only calls/);
+    assert.match(notice, /If it opens no port, give it --worker, or --job/);
   });
 
   test('a bad flag or a taken port stops it before the program starts', async () => {

@@ -55,11 +55,15 @@ const ENGINES =
  */
 export function areForeign(sockets: readonly { uid: string; inode: string }[], root: number, marker: string) {
   const mayOwn = ({ pid }: Pick<ProcessInfo, 'pid'>) => {
-    const readLink = (fd: string) => orElse(() => readlinkSync(`/proc/${pid}/fd/${fd}`), '');
-    const files = orElse(() => readdirSync(`/proc/${pid}/fd`), []).map(readLink);
-    if (files.some(Boolean)) return sockets.some(({ inode }) => files.includes(`socket:[${inode}]`));
-    // A process whose files are hidden may own any socket of its user.
-    return sockets.some(({ uid }) => new RegExp(`^Uid:.*\\b${uid}\\b`, 'm').test(procFile(pid, 'status')));
+    const files = listOpenFiles(pid);
+    if (files) return sockets.some(({ inode }) => files.includes(`socket:[${inode}]`));
+
+    // A process whose files are hidden may own any socket of its user. One that is exiting hides them too, and has no memory left.
+    const status = procFile(pid, 'status');
+    return (
+      /^VmSize:/m.test(status) &&
+      sockets.some(({ uid }) => new RegExp(`^Uid:.*\\b${uid}\\b`, 'm').test(status))
+    );
   };
   if (mayOwn({ pid: root })) return false;
   const all = fromProc();
@@ -68,6 +72,20 @@ export function areForeign(sockets: readonly { uid: string; inode: string }[], r
   const related = new Set(all.filter(isRelated));
   for (const { pid } of related) for (const entry of all) if (entry.parent === pid) related.add(entry);
   return ![...related].some(mayOwn) && all.some(mayOwn);
+}
+
+/** Returns `undefined` if the system refuses to tell. A file or a process that has gone meanwhile is left out. */
+function listOpenFiles(pid: number): string[] | undefined {
+  const files: string[] = [];
+  const fds = orElse(() => readdirSync(`/proc/${pid}/fd`), undefined);
+  for (const fd of fds ?? []) {
+    try {
+      files.push(readlinkSync(`/proc/${pid}/fd/${fd}`));
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'EACCES') return undefined;
+    }
+  }
+  return fds && files;
 }
 
 /** Whether a process group that exists has only zombies left. Only Linux tells. */

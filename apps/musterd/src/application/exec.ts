@@ -18,10 +18,10 @@ import { ConfigDelivery } from '../supervisor/config-delivery.ts';
 import { awaitEnding, exitLike, passSignals, say } from '../supervisor/foreground.ts';
 import { createHost } from '../supervisor/host.ts';
 import { describeFailedStart } from '../supervisor/program.ts';
-import { setVariables } from '../supervisor/run-options.ts';
 import type { ServiceContext } from './application.ts';
 import { findUp, LANE_FLAG } from './commands.ts';
 import { ask, askOn, isOwn } from './control.ts';
+import { clearVariables } from './spec.ts';
 
 /** These variables describe the user's terminal, which may differ from that of `up`. */
 const TERMINAL_VARIABLES = ['TERM', 'COLORTERM', 'COLUMNS', 'LINES', 'NO_COLOR', 'FORCE_COLOR'];
@@ -95,7 +95,7 @@ function runCommand(
 async function runService(context: ServiceContext, path: string): Promise<Ending> {
   const { mayRegister } = context;
   const spec = { ...context.spec, replicas: 1, restart: 'no' } as const;
-  setVariables({});
+  clearVariables();
   const registry = await openRegistry(
     {},
     { clientName: formatClientName(spec.name) },

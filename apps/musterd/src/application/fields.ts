@@ -1,10 +1,25 @@
-/** The fields of a service in `muster.yaml`, and how their texts become checked values. */
-import { checkValue, type Field, isMap, NAME_FIELDS, parseFieldTexts } from '@muster/services';
-import type { CommandLine } from '@muster/supervisor';
-import { expand, type Scope } from '../supervisor/references.ts';
-import { RUN_FIELDS } from '../supervisor/run-options.ts';
-import { FIELD_ADVICE } from './compose-advice.ts';
-import { checkEach, refuse, spellBoolean, suggest } from './mistakes.ts';
+/** What describes a service. The fields of `muster.yaml`, its JSON Schema, and the flags of `musterd run` and `musterd init service` come from this table. */
+import { goDurationMs } from '@muster/base';
+import { LANE_FIELD } from '@muster/cli/command-line';
+import {
+  type Field,
+  type Fields,
+  INSTANCE_FIELDS,
+  isMap,
+  isWithin,
+  NAME_FIELDS,
+  REGISTRATION_FIELDS,
+} from '@muster/services';
+import type { CommandLine, ConfigSpec, ServiceSpec } from '@muster/supervisor';
+import { PROXY_FIELDS } from '../proxy/options.ts';
+import { CONFIG_FIELDS } from '../supervisor/config-options.ts';
+import { parseSignal } from '../supervisor/signals.ts';
+import { HEALTHCHECK_FLAGS } from './healthcheck.ts';
+
+export type ServiceField = Field & {
+  /** The flags that spell the field together, if it has members. By default it has one flag. */
+  readonly flags?: Fields;
+};
 
 const isText = (value: unknown) => typeof value === 'string' && value.trim() !== '';
 export const areTexts = (value: unknown): value is string[] =>
@@ -20,13 +35,84 @@ const oneOf = (words: readonly unknown[], help: string): Field => {
   };
 };
 
-/** The fields of a service. The file's JSON Schema is generated from this table. */
-export const SERVICE_FIELDS: Readonly<Record<string, Field>> = {
+const DAY_MS = 86_400_000;
+const SECONDS = {
+  type: 'number',
+  expected: 'up to 3600 seconds',
+  accepts: (seconds: unknown) => Number.isInteger(seconds) && Number(seconds) >= 0 && Number(seconds) <= 3600,
+} as const;
+const TIME = {
+  type: 'number',
+  expected: 'a time of up to 24h, such as 30s or 1m30s',
+  accepts: (time: unknown) => isWithin(convertToMs(time as string), 0, DAY_MS),
+} as const;
+const SWITCH = INSTANCE_FIELDS.permanent;
+const NO_FLAGS = {};
+
+/** Each of these fields also has a `MUSTER_*` variable. A program would pass the others on to a `musterd` of its own. */
+export const VARIABLE_FIELDS = {
+  ...REGISTRATION_FIELDS,
+  lane: LANE_FIELD,
+  listenPort: {
+    ...INSTANCE_FIELDS.port,
+    flag: 'listen-port',
+    help: 'The port on which the program listens. The default is --port, the port in --url, or a free one.',
+  },
+  health: {
+    ...INSTANCE_FIELDS.health,
+    help: 'A path such as /healthz that must answer with success, or else the health that the instance reports.',
+  },
+  scheme: {
+    type: 'text',
+    expected: 'a scheme such as http, https or grpc',
+    accepts: (scheme) =>
+      /^[a-z][a-z\d+.-]*$/.test(String(scheme)) && INSTANCE_FIELDS.url.accepts(`${scheme}://a`),
+    help: 'What the program speaks, such as https. The default is http.',
+  },
+  linger: {
+    ...SECONDS,
+    help: 'Keep serving for this many seconds after callers were told of the shutdown. The default is up to 3.',
+  },
+  finish: {
+    ...SECONDS,
+    help: 'Then wait for up to this many seconds until the program has no connections. By default, a connection that is in use gets 30 s.',
+  },
+  stop_signal: {
+    type: 'text',
+    flag: 'stop-signal',
+    expected: 'a signal such as SIGINT',
+    accepts: (text) => parseSignal(String(text)) !== undefined,
+    help: 'The signal that stops the program, such as SIGINT. By default, up sends SIGTERM, and run passes on the signal that it got.',
+  },
+  stop_grace_period: {
+    ...TIME,
+    flag: 'stop-grace-period',
+    help: 'Kill the program if it still runs this long after its signal, such as 30s. The default is 10s, but run sets no limit after SIGTERM.',
+  },
+  upstream: {
+    ...PROXY_FIELDS.upstream,
+    help: 'A service that the program calls. For orders, it gets ORDERS_URL and ORDERS_ADDR. NAME=PORT fixes the port.',
+  },
+  proxy: {
+    ...SWITCH,
+    help: "Sets the program's proxy variables, so that it can call http://NAME.muster/.",
+  },
+  cacheFile: PROXY_FIELDS.cacheFile,
+  trial: {
+    type: 'text',
+    expected: 'calls or health',
+    accepts: (word) => word === 'calls' || word === 'health',
+    help: 'What the trial of a configuration rests on. With calls, the default, a busy program needs Prometheus metrics or callers that report. With health, it needs neither.',
+  },
+} satisfies Fields;
+
+export const SERVICE_FIELDS: Readonly<Record<string, ServiceField>> = {
   command: {
     type: 'list',
     expected: 'a command for the shell, or a list of its words',
     accepts: isCommand,
-    help: 'The program. It must listen on the port in the variable PORT.',
+    help: 'The program. A server must listen on the port in the variable PORT.',
+    flags: NO_FLAGS,
   },
   directory: { type: 'text', expected: 'a path', accepts: isText, help: 'The folder of the program.' },
   environment: {
@@ -34,9 +120,18 @@ export const SERVICE_FIELDS: Readonly<Record<string, Field>> = {
     expected: 'names with values, or a list of NAME=VALUE',
     accepts: (all) => isMap(all) && areTexts(Object.values(all).filter((value) => value !== null)),
     help: `Variables for the program. \${cart.address}, .url, .host and .port lead to the service cart.`,
+    flags: {
+      env: {
+        type: 'list',
+        expected: 'NAME=VALUE',
+        accepts: (texts) => (texts as string[]).every((text) => /^[^=]+=/.test(text)),
+        help: `Sets a variable. '\${cart.address}' in its value makes cart an upstream, as do .url, .host and .port.`,
+      },
+    },
   },
   env_file: {
     type: 'list',
+    flag: 'env-file',
     expected: 'paths, or entries with path, required and format',
     accepts: Array.isArray,
     help: 'Files with more variables.',
@@ -46,14 +141,27 @@ export const SERVICE_FIELDS: Readonly<Record<string, Field>> = {
     expected: 'a list of entries with source, target, check and reload',
     accepts: Array.isArray,
     help: 'The shared configurations that the program gets, as a file with a target, or else as variables.',
+    flags: CONFIG_FIELDS,
   },
   replicas: {
     type: 'number',
     expected: 'a whole number from 0 to 99',
     accepts: (count) => typeof count === 'number' && /^\d\d?$/.test(`${count}`),
     help: 'The number of instances. The default is 1.',
+    flags: NO_FLAGS,
   },
-  restart: oneOf(['on-failure', 'always', 'unless-stopped', 'no'], 'When a program is started again.'),
+  job: {
+    ...SWITCH,
+    help: 'The program runs to its end, with the configuration that it began with. No change replaces it or waits for it.',
+  },
+  worker: {
+    ...SWITCH,
+    help: 'The program opens no port, and never runs twice: the old one ends before the new one starts.',
+  },
+  restart: oneOf(
+    ['on-failure', 'always', 'unless-stopped', 'no'],
+    'When a program is started again: on-failure, always or no. The default is on-failure under up, and no under run and for a job.',
+  ),
   register: oneOf(['true', 'self', 'false'], 'With self, the program registers itself with the SDK.'),
   depends_on: {
     type: 'map',
@@ -61,114 +169,54 @@ export const SERVICE_FIELDS: Readonly<Record<string, Field>> = {
     // `readDependencies` checks the value, because that needs the other services.
     accepts: () => true,
     help: 'The services that start before this one, and stop after it.',
+    flags: NO_FLAGS,
   },
   healthcheck: {
     type: 'map',
     expected: "Compose's fields, such as test and interval",
     accepts: isMap,
     help: 'A command that exits with 0 while the program is ready, such as pg_isready.',
+    flags: HEALTHCHECK_FLAGS,
   },
-  update_order: oneOf(
-    ['start-first', 'stop-first'],
-    'With stop-first, a restart never runs two copies side by side.',
-  ),
-  name: { ...NAME_FIELDS.name, help: 'The name under which it registers. The default is its key.' },
-  ...RUN_FIELDS,
+  start_period: {
+    ...TIME,
+    flag: 'start-period',
+    expected: 'a time from 1s to 24h, such as 90s or 5m',
+    accepts: (time) => isWithin(convertToMs(time as string), 1_000, DAY_MS),
+    help: 'The time that a start may take, such as 5m. The default is a minute, or three times as long as the last start if that is more.',
+  },
+  update_order: {
+    ...oneOf(['start-first', 'stop-first'], 'With stop-first, two copies never run side by side.'),
+    flag: 'update-order',
+  },
+  name: {
+    ...NAME_FIELDS.name,
+    help: 'The name under which it registers. The default is its key.',
+    flags: NO_FLAGS,
+  },
+  ...VARIABLE_FIELDS,
 };
 
-/** The checked values of `SERVICE_FIELDS`, which explains each. Those of `RUN_FIELDS` are among them. */
+/** The checked values of `SERVICE_FIELDS`, which explains each. */
 export type ServiceValues = Record<string, unknown> & {
   readonly command: CommandLine;
   readonly directory?: string;
   readonly environment?: Readonly<Record<string, string | null>>;
   readonly env_file?: readonly unknown[];
-  readonly configs?: readonly unknown[];
+  readonly configs: readonly ConfigSpec[];
   readonly replicas?: number;
+  readonly job?: boolean;
+  readonly worker?: boolean;
   readonly restart?: 'on-failure' | 'always' | 'unless-stopped' | 'no';
   readonly register?: 'true' | 'self' | 'false';
   readonly healthcheck?: Readonly<Record<string, unknown>>;
-  readonly update_order?: 'start-first' | 'stop-first';
+  readonly start_period?: number | string;
+  readonly update_order?: ServiceSpec['updateOrder'];
   readonly name?: string;
 };
 
-/** Throws for all unknown fields and bad values together. */
-export function readValues(fields: unknown, scope: Scope): ServiceValues {
-  if (!isMap(fields)) refuse('', 'expected the fields of a service, such as command');
-
-  const values: Record<string, unknown> = {};
-  const names = Object.keys(fields).filter((name) => !name.startsWith('x-'));
-  checkEach([...new Set([...names, 'command'])], (name) => {
-    if (!Object.hasOwn(fields, name)) refuse(name, 'expected the command that starts the program');
-
-    const field = findField(name);
-    const value = convertValue(name, field, fields[name], scope);
-    const isHealthPath = name === 'health' && String(value).startsWith('/');
-    if (!isHealthPath) checkValue(name, field, value);
-    values[name] = value;
-  });
-  return values as ServiceValues;
-}
-
-function findField(name: string): Field {
-  if (Object.hasOwn(SERVICE_FIELDS, name)) return SERVICE_FIELDS[name] as Field;
-  const advice = FIELD_ADVICE.get(name) ?? suggest(name, Object.keys(SERVICE_FIELDS));
-  refuse(name, `there is no such field: ${advice}`);
-}
-
-/** Converts a value as the flag of its field would. A text also stands for a list with that one item. */
-function convertValue(name: string, field: Field, value: unknown, scope: Scope): unknown {
-  // These are expanded for each instance, because they may name its port.
-  if (name === 'command') return value;
-  if (name === 'configs') return typeof value === 'string' ? [value] : value;
-  if (name === 'environment') return convertEnvironment(value, scope);
-  if (name === 'healthcheck') return isMap(value) ? convertHealthcheck(value, scope) : value;
-
-  const expanded = mapTexts(value, (text) => expand(name, text, scope));
-  if (typeof expanded === 'string') return parseFieldTexts(field, [spellWord(name, field, expanded)]);
-  return field.type === 'check' && isMap(expanded) ? convertCheck(field, expanded) : expanded;
-}
-
-/** A switch, and a word of which there are only a few, may be written in any case. */
-function spellWord(name: string, field: Field, text: string): string {
-  if (name === 'register' || field.type === 'boolean') return spellBoolean(text.toLowerCase());
-  return ['restart', 'update_order', 'scheme', 'trial'].includes(name) ? text.toLowerCase() : text;
-}
-
-/** A name without a value gets `null`. The mistakes are told here, because `checkValue` would show the values. */
-function convertEnvironment(value: unknown, scope: Scope): unknown {
-  if (areTexts(value)) return Object.fromEntries(value.map((item) => splitPair(item, scope)));
-
-  const field = findField('environment');
-  if (!field.accepts(value)) refuse('environment', `expected ${field.expected}`);
-  return value;
-}
-
-/** Splits `NAME=VALUE`. In this form, Compose expands the name too. */
-function splitPair(item: string, scope: Scope): [string, string | null] {
-  const [written = '', text = null] = item.split(/=(.*)/s);
-  const name = expand('environment', written, scope);
-  if (!/^[^=]+$/.test(name))
-    refuse('environment', 'expected each item to begin with the name of one variable');
-  return [name, text];
-}
-
-function convertHealthcheck({ test, ...others }: Record<string, unknown>, scope: Scope): unknown {
-  const expanded = mapTexts(others, (text) => expand('healthcheck', text, scope));
-  return Object.assign({ test }, expanded);
-}
-
-/** The members of a check may be numbers and booleans, but its headers stay texts. */
-function convertCheck(field: Field, { headers, ...others }: Record<string, unknown>): unknown {
-  const converted = mapTexts(others, (text) =>
-    parseFieldTexts({ ...field, type: 'number' }, [spellBoolean(text)]),
-  );
-  return Object.assign({}, converted, headers && { headers });
-}
-
-/** Converts each text in a value, at any depth. */
-function mapTexts(value: unknown, convert: (text: string) => unknown): unknown {
-  if (value === null) return convert('');
-  if (Array.isArray(value)) return value.map((item) => mapTexts(item, convert));
-  if (!isMap(value)) return typeof value === 'string' ? convert(value) : value;
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, mapTexts(item, convert)]));
+/** A number counts seconds, and a text has its unit. */
+export function convertToMs(time: number | string | undefined): number | undefined {
+  if (time === undefined) return undefined;
+  return typeof time === 'number' ? time * 1000 : goDurationMs(String(time));
 }

@@ -1,6 +1,8 @@
 /** `healthcheck`, as the Compose Specification defines it. */
 import { goDurationMs } from '@muster/base';
+import type { Field, Fields } from '@muster/services';
 import { type CommandLine, DEADLINES, type HealthSpec } from '@muster/supervisor';
+import { escapeDollars } from '../supervisor/references.ts';
 import { checkMembers, parseBoolean, refuse } from './mistakes.ts';
 
 export const HEALTHCHECK_MEMBERS = [
@@ -15,6 +17,49 @@ export const HEALTHCHECK_MEMBERS = [
 /** These are Docker's defaults, which 0 selects too. */
 const DEFAULTS = { intervalMs: 30_000, timeoutMs: 30_000, retries: 3 };
 const DAY_MS = 86_400_000;
+
+/** `readHealthcheck` checks the text. */
+const describeFlag = (flag: string, help: string): Field => ({
+  type: 'text',
+  expected: 'a text',
+  accepts: () => true,
+  flag,
+  help,
+});
+
+/** The flags that spell `healthcheck`, by its members. */
+export const HEALTHCHECK_FLAGS: Fields = {
+  test: describeFlag(
+    'healthcheck',
+    'A command for the shell that exits with 0 while the program is ready, such as pg_isready.',
+  ),
+  interval: describeFlag(
+    'healthcheck-interval',
+    'The time between two runs of that command. The default is 30s.',
+  ),
+  timeout: describeFlag('healthcheck-timeout', 'The time that one run may take. The default is 30s.'),
+  retries: describeFlag(
+    'healthcheck-retries',
+    'This many failures in a row make the program unhealthy. The default is 3.',
+  ),
+  start_interval: describeFlag(
+    'healthcheck-start-interval',
+    'The time between two runs until the first success. The default is 1s.',
+  ),
+};
+
+/** Returns what `muster.yaml` would have for the values of `HEALTHCHECK_FLAGS`. */
+export function readHealthcheckFlags({
+  test,
+  ...others
+}: Record<string, unknown>): Record<string, unknown> | undefined {
+  const [member] = Object.keys(others);
+  if (test === undefined && member) refuse(`healthcheck.${member}`, 'expected --healthcheck too');
+  if (test === undefined) return undefined;
+
+  if (String(test).trim() === '') refuse('healthcheck', 'expected a command for the shell');
+  return { ...others, test: escapeDollars(String(test)) };
+}
 
 /** Returns `undefined` if the check is turned off. Throws a `FieldError`. */
 export function readHealthcheck(written: Readonly<Record<string, unknown>>): HealthSpec | undefined {

@@ -1,9 +1,9 @@
-/** Turns one service of `muster.yaml` into a `ServiceSpec`. */
+/** Turns one service, of `muster.yaml` or of a command line, into a `ServiceSpec`. */
 import { realpathSync, statSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { orElse } from '@muster/base';
 import { checkValue, FieldError, NAME_FIELDS } from '@muster/services';
-import type { Environment, ServiceKind, ServiceSpec } from '@muster/supervisor';
+import { type ServiceKind, type ServiceSpec, spellField } from '@muster/supervisor';
 import { listConfigCommands } from '../supervisor/launch.ts';
 import {
   escapeDollars,
@@ -12,28 +12,20 @@ import {
   PORT_PLACEHOLDER,
   type Scope,
 } from '../supervisor/references.ts';
-import { buildSpec, RUN_FIELDS } from '../supervisor/run-options.ts';
-import { readConfigs } from './configs.ts';
 import type { Condition, DependencyGraph } from './dependencies.ts';
-import { readValues, type ServiceValues } from './fields.ts';
+import { convertToMs, type ServiceValues, VARIABLE_FIELDS } from './fields.ts';
 import { readHealthcheck } from './healthcheck.ts';
 import { refuse } from './mistakes.ts';
+import { type Origin, resolvePath } from './origin.ts';
+import { buildSpec } from './spec.ts';
+import { readValues } from './values.ts';
 import { listTexts, readServiceVariables, refuseVariable, selectTexts, type Variables } from './variables.ts';
 
 /** A service with any of these variables has a login of its own, and inherits none of them. */
 export const LOGIN_VARIABLE = /^MUSTER_(USER|CERT|KEY|(PASSWORD|TOKEN)(_FILE)?)$/;
 
-/** Where the services come from. */
-export type Source = {
-  /** The path of `muster.yaml`. */
-  readonly file: string;
-  /** The environment of `up`. */
-  readonly env: Environment;
-  /** A lane that replaces those in the file. */
-  readonly lane?: string | undefined;
-  /** Is told of what is probably a mistake, although Compose accepts it. */
-  readonly warn?: (text: string) => void;
-};
+/** Where the services of an application come from. */
+export type Source = Origin & { readonly file: string };
 
 /** A service, with what the checks across services need to name the cause of a mistake. */
 export type DeclaredService = {
@@ -57,20 +49,25 @@ type Project = {
   readonly scope: Scope;
 };
 
-/** Throws what `listFieldErrors` takes. */
-export function readService(
+/** Reads a service of the file. Throws what `listFieldErrors` takes. */
+export function readService(key: string, fields: unknown, source: Source, project: Project): DeclaredService {
+  checkValue('', NAME_FIELDS.name, key);
+  return declareService(key, readValues(fields, project.scope), source, project);
+}
+
+/** Throws a `FieldError` if the values do not fit together. */
+export function declareService(
   key: string,
-  fields: unknown,
-  source: Source,
+  values: ServiceValues,
+  source: Origin,
   { graph, awaited, dotEnv, scope }: Project,
 ): DeclaredService {
-  checkValue('', NAME_FIELDS.name, key);
-  const values = readValues(fields, scope);
+  const isFromFlags = source.file === undefined;
   const directory = findDirectory(values, source);
   const variables = readServiceVariables(values, scope, source);
   const { env, environment } = applyMusterVariables(variables, directory, scope, source);
 
-  const given = Object.fromEntries(Object.entries(values).filter(([name]) => name in RUN_FIELDS));
+  const given = Object.fromEntries(Object.entries(values).filter(([name]) => name in VARIABLE_FIELDS));
   const port = given.listenPort === undefined ? readPortVariable(variables, scope) : undefined;
   if (port !== undefined) given.listenPort = port;
   if (source.lane) given.lane = source.lane;
@@ -79,7 +76,8 @@ export function readService(
   if (health && hasPortCheck(values))
     refuse('healthcheck', 'expected only one of healthcheck, check, and health with a path');
   const kind = chooseKind(key, values, awaited.get(key));
-  const configs = readConfigs(values.configs ?? [], scope);
+  checkKind(kind, values, isFromFlags);
+  const { configs } = values;
 
   const configCommands = listConfigCommands({ configs }).map(([, command]) => command);
   const commands = [values.command, health?.test?.command ?? [], ...configCommands];
@@ -97,9 +95,11 @@ export function readService(
     dotEnv: selectTexts(dotEnv, named),
     configs,
     replicas: values.replicas ?? 1,
-    restart: chooseRestart(values, kind),
+    restart: chooseRestart(values, kind === 'job' || isFromFlags),
     dependsOn: graph.get(key) ?? [],
-    updateOrder: values.update_order,
+    updateOrder: values.worker ? 'stop-first' : values.update_order,
+    startPeriodMs: convertToMs(values.start_period),
+    isFromFlags,
     ...(health && { health }),
   };
   try {
@@ -138,29 +138,48 @@ function chooseKind(
   const { register, restart } = values;
   if (awaited?.has('service_completed_successfully')) {
     const because = `because another service waits for ${key} to complete`;
+    if (values.worker) refuse('worker', `expected false, ${because}`);
     if (register && register !== 'false') refuse('register', `expected false, ${because}`);
     if (restart === 'always' || restart === 'unless-stopped')
       refuse('restart', `expected no or on-failure, ${because}`);
     return 'job';
   }
 
+  if (values.job) return 'job';
+  if (values.worker) return 'worker';
   if (register === 'self') return 'self-registering';
   if (register !== 'false') return 'server';
   const isMeantToStay = values.healthcheck || hasPortCheck(values) || awaited?.has('service_healthy');
   return restart === 'no' && !isMeantToStay ? 'job' : 'worker';
 }
 
+/** Throws for a field that contradicts `job` or `worker`. */
+function checkKind(kind: ServiceKind, values: ServiceValues, isFromFlags: boolean): void {
+  const { job, worker, register = 'false', restart } = values;
+  if (!job && !worker) return;
+
+  const beside = `beside ${spellField({ isFromFlags }, kind, true)}`;
+  if (job && worker) refuse('worker', `a program cannot be one ${beside}`);
+  if (register !== 'false') refuse('register', `expected false ${beside}`);
+  if (worker && values.update_order === 'start-first')
+    refuse('update_order', `expected stop-first ${beside}`);
+  if (job && (restart === 'always' || restart === 'unless-stopped'))
+    refuse('restart', `expected no or on-failure ${beside}`);
+}
+
 function hasPortCheck({ check, health }: ServiceValues): boolean {
   return check !== undefined || String(health).startsWith('/');
 }
 
-function chooseRestart({ restart }: ServiceValues, kind: ServiceKind): ServiceSpec['restart'] {
-  if (restart === undefined) return kind === 'job' ? 'no' : 'on-failure';
+function chooseRestart({ restart }: ServiceValues, runsOnce: boolean): ServiceSpec['restart'] {
+  if (restart === undefined) return runsOnce ? 'no' : 'on-failure';
   return restart === 'unless-stopped' ? 'always' : restart;
 }
 
-function findDirectory({ directory = '.' }: ServiceValues, { file }: Source): string {
-  const path = resolve(dirname(file), directory);
+function findDirectory({ directory }: ServiceValues, source: Origin): string | undefined {
+  if (directory === undefined && source.file === undefined) return undefined;
+
+  const path = resolvePath(source, directory ?? '.');
   if (!orElse(() => statSync(path).isDirectory(), false)) refuse('directory', `there is no folder ${path}`);
   // A program that crashes comes back from the same release, even if a link leads to another by then.
   return realpathSync(path);
@@ -168,9 +187,9 @@ function findDirectory({ directory = '.' }: ServiceValues, { file }: Source): st
 
 function applyMusterVariables(
   variables: Variables,
-  directory: string,
+  directory: string | undefined,
   scope: Scope,
-  source: Source,
+  source: Origin,
 ): Pick<ServiceSpec, 'env' | 'environment'> {
   const environment = listTexts(variables);
 
@@ -178,12 +197,12 @@ function applyMusterVariables(
   const isInherited = ([name]: [string, unknown]) => !hasLogin || !LOGIN_VARIABLE.test(name);
   const env = Object.fromEntries(Object.entries(source.env).filter(isInherited));
 
-  // The variables of Muster describe the instance and its login, as they do under `musterd run`.
+  // The variables of Muster describe the instance and its login, as those of `musterd` itself do.
   for (const [name, text] of Object.entries(environment)) {
     if (!name.startsWith('MUSTER_')) continue;
     const value = expand(`environment.${name}`, text, scope);
     const isPath = value !== '' && /(_FILE|CERT|KEY)$/.test(name);
-    env[name] = isPath ? resolve(directory, value) : value;
+    env[name] = isPath ? resolve(directory ?? '.', value) : value;
     environment[name] = escapeDollars(env[name]);
   }
   return { env, environment };

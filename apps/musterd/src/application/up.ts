@@ -15,7 +15,6 @@ import { type LoadProxy, openProjectProxy } from '../project/project-proxy.ts';
 import { startRegistry } from '../project/serve.ts';
 import { ORIGIN_FIELDS, readAllowedOrigins } from '../proxy/options.ts';
 import { convertToFailure } from '../supervisor/failure.ts';
-import { setVariables } from '../supervisor/run-options.ts';
 import { Application } from './application.ts';
 import { ConfigPublisher } from './config-publisher.ts';
 import { listRunning, serveControl } from './control.ts';
@@ -24,6 +23,7 @@ import { Output } from './output.ts';
 import { findLogicalFolder } from './release-link.ts';
 import { formatTable } from './rows.ts';
 import { LOGIN_VARIABLE, type Source } from './service.ts';
+import { clearVariables } from './spec.ts';
 
 /** The table is shown after this long even if a service does not serve yet. */
 const SLOW_MS = 15_000;
@@ -32,7 +32,7 @@ const FLUSH_MS = 300;
 export const UP: CommandBody = {
   usage: '[SERVICE ...] [FLAGS] [-- REGISTRY_FLAG ...]',
   description: `It uses the registry in MUSTER_ENDPOINTS, or else this project's, which it starts unless that runs. A server must listen
-on the port in PORT, and is started again if it crashes. A database has "scheme: tcp", and a worker has "register: false".
+on the port in PORT, and is started again if it crashes. A database has "scheme: tcp", a worker "worker: true", and a job "job: true".
 A service takes Compose's depends_on and healthcheck, and the flags of \`musterd run\`, as fields:
 
   services:
@@ -95,7 +95,7 @@ export async function up(options: UpOptions): Promise<void> {
   const systemd = takeOverNotification();
   const source = describeSource(options);
   const specs = await chooseServices(source, options);
-  setVariables({});
+  clearVariables();
 
   const output = new Output();
   const keys = options.keys?.length ? specs.map(({ key }) => key) : [];
@@ -219,7 +219,9 @@ async function openRegistryAndProxy(
 
   const isProxyFlag = (flag: string) => flag.startsWith('--local-proxy=');
   const ignored = flags.filter((flag) => !isProxyFlag(flag));
-  if (ignored.length > 0) say(`musterd: the registry runs already, so it does not get ${ignored.join(' ')}`);
+  const cause =
+    local.length === 0 ? 'the registry in MUSTER_ENDPOINTS is not started here' : 'the registry runs already';
+  if (ignored.length > 0) say(`musterd: ${cause}, so it does not get ${ignored.join(' ')}`);
 
   const port = Number(flags.findLast(isProxyFlag)?.split('=')[1] ?? PROXY_PORT);
   return { proxy: port ? await openProjectProxy([], port, loadProxy) : undefined };

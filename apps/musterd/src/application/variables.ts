@@ -1,6 +1,5 @@
 /** Gathers variables from `.env`, `env_file` and `environment`, with the precedence that they have in Compose. */
 import { existsSync, statSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
 import { orElse } from '@muster/base';
 import { Failure } from '@muster/cli/command-line';
 import { parseEnvFile, parseRawEnvFile } from '@muster/configs/values';
@@ -16,7 +15,7 @@ import {
 } from '../supervisor/references.ts';
 import type { ServiceValues } from './fields.ts';
 import { checkMembers, parseBoolean, refuse } from './mistakes.ts';
-import type { Source } from './service.ts';
+import { type Origin, resolvePath } from './origin.ts';
 
 export const ENV_FILE_MEMBERS = ['path', 'required', 'format'];
 
@@ -41,9 +40,9 @@ type EnvFile = {
 };
 
 /** Reads the `.env` beside `muster.yaml`, if there is one. Throws a `Failure` for its first mistake. */
-export function readDotEnv(source: Source): Variables {
+export function readDotEnv(source: Origin): Variables {
   // A folder of that name is usually a virtual environment of Python.
-  const isFolder = orElse(() => statSync(resolve(dirname(source.file), '.env')).isDirectory(), false);
+  const isFolder = orElse(() => statSync(resolvePath(source, '.env')).isDirectory(), false);
   if (isFolder) return new Map();
 
   try {
@@ -56,7 +55,7 @@ export function readDotEnv(source: Source): Variables {
 }
 
 /** Returns the variables that a service sets. `project` has those of `up` and of `.env`. Throws a `FieldError`. */
-export function readServiceVariables(values: ServiceValues, project: Scope, source: Source): Variables {
+export function readServiceVariables(values: ServiceValues, project: Scope, source: Origin): Variables {
   const entries = new Map(Object.entries(values.environment ?? {}));
   const inherit = (name: string) => (name === 'PORT' ? PORT_PLACEHOLDER : project.lookUp(name));
   const lookUpEntry = (name: string) => {
@@ -102,7 +101,7 @@ function readEnvFileEntry(entry: unknown): EnvFile {
 }
 
 /** A later line replaces an earlier one. A placeholder takes its value from the `outer` scope, or else from an earlier line. */
-function loadEnvFiles(files: readonly EnvFile[], outer: Scope, source: Source): Map<string, Variable> {
+function loadEnvFiles(files: readonly EnvFile[], outer: Scope, source: Origin): Map<string, Variable> {
   const variables = new Map<string, Variable>();
   let addedChars = 0;
   const lookUpAt = (place: string) => (name: string) => {
@@ -126,8 +125,8 @@ function loadEnvFiles(files: readonly EnvFile[], outer: Scope, source: Source): 
   return variables;
 }
 
-function readAssignments({ path, isRequired, isRaw }: EnvFile, source: Source) {
-  const absolute = resolve(dirname(source.file), path);
+function readAssignments({ path, isRequired, isRaw }: EnvFile, source: Origin) {
+  const absolute = resolvePath(source, path);
   if (!isRequired && !existsSync(absolute)) return [];
 
   const content = readEnvText(absolute, path).replace(/\r\n?/g, '\n');
@@ -145,7 +144,7 @@ function readEnvText(absolute: string, path: string): string {
   }
 }
 
-function interpolateLine(where: string, text: string, lookUp: Scope['lookUp'], { warn }: Source): Template {
+function interpolateLine(where: string, text: string, lookUp: Scope['lookUp'], { warn }: Origin): Template {
   if (text.includes('\0')) refuse('env_file', `${where}: a variable cannot hold the character NUL`);
 
   const onUnset = (placeholder: string) => {

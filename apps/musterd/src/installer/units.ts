@@ -5,22 +5,23 @@ import { basename, dirname, resolve } from 'node:path';
 import { bool, Failure, string } from '@muster/cli/command-line';
 import { DEADLINES, type ServiceSpec } from '@muster/supervisor';
 import { readApplication } from '../application/file.ts';
+import { parseService, SERVICE_FLAGS, SERVICE_USAGE } from '../application/flags.ts';
 import { findLogicalFolder } from '../application/release-link.ts';
-import { REGISTRY_FLAGS } from '../client/registry-client.ts';
 import type { Command, Invocation } from '../process/command.ts';
-import { parseRunOptions, RUN_DEFINITION } from '../supervisor/run-options.ts';
 
 /** A start gets this long beyond the time after which the program counts as unhealthy, and a stop beyond the supervisor's limits. */
 const SPARE_MS = 30_000;
 
-/** A unit logs in by its variables, so it takes all flags of `run` but those of the login. */
-const RUN_FLAGS = Object.fromEntries(
-  Object.entries(RUN_DEFINITION.flags).filter(([name]) => !(name in REGISTRY_FLAGS)),
-);
+/** The unit's `WorkingDirectory` stands for `--directory`. It passes all other flags on to `run`. */
+const { directory: _, ...RUN_FLAGS } = SERVICE_FLAGS;
 
 const CONFIG_DIRECTORIES = `# The files of configurations go when the unit stops. Their cache stays, for a start while the registry is away.
 RuntimeDirectory=musterd-%N
 CacheDirectory=musterd-%p
+`;
+
+const JOB_SETTINGS = `# The unit ends with the job's exit status, and its timer does not start it while it runs.
+Type=oneshot
 `;
 
 /** Each text is escaped for systemd already. */
@@ -35,24 +36,30 @@ type Unit = {
   readonly words: readonly string[];
   /** The services that the unit runs. At worst they start and stop one after another. */
   readonly specs: readonly ServiceSpec[];
+  /** When a timer starts the unit, if that runs a job. */
+  readonly schedule?: string | undefined;
 };
 
 export const INIT_SERVICE: Command = {
   name: 'service',
   summary: 'Writes a unit for systemd that runs one service under `musterd run`',
-  usage: 'NAME [FLAGS] -- COMMAND ...',
+  usage: SERVICE_USAGE,
   description: `It takes the flags of \`musterd run\`, and the registry in MUSTER_ENDPOINTS. If that has TLS, the service logs in with the
 folder of \`musterd cert issue\`, copied to /etc/NAME. \`systemctl restart\` drains the old instance, returns when the new
-one serves, and fails if it does not.`,
+one serves, and fails if it does not. With --job, a timer starts the unit.`,
   examples: [
     'musterd init service orders --upstream payments -- node server.js',
     'musterd init service orders --per-version -- node server.js',
+    "musterd init service billing --job --schedule '*-*-01 03:00' -- ./billing",
   ],
   flags: {
     directory: string("The program's folder on its hosts. The default is /opt/NAME."),
     'system-user': string('The user of the system who runs the program. The default is NAME.'),
     'per-version': bool(
       'Writes the template NAME@.service. NAME@2.0 then runs the version 2.0 from the subfolder 2.0, beside other versions.',
+    ),
+    schedule: string(
+      "When the timer of a job fires, in the syntax of systemd's OnCalendar. The default is daily.",
     ),
     ...RUN_FLAGS,
   },
@@ -74,12 +81,11 @@ export const INIT_UP: Command = {
 };
 
 function writeServiceUnit(invocation: Invocation): void {
-  const { flags, args, dashAt } = invocation;
-  if (dashAt !== 1 || args.length < 2)
-    throw new Failure(
-      `expected the name of a service and a command: musterd init service ${INIT_SERVICE.usage}`,
-      2,
-    );
+  const { flags, args } = invocation;
+  const spec = parseService('musterd init service', {
+    ...invocation,
+    flags: { ...flags, directory: undefined },
+  });
   const endpoints = process.env.MUSTER_ENDPOINTS;
   if (!endpoints) throw new Failure('set MUSTER_ENDPOINTS to the registry that the service is to use', 2);
   const isTemplate = flags['per-version'] as boolean;
@@ -89,8 +95,12 @@ function writeServiceUnit(invocation: Invocation): void {
       2,
     );
 
+  if (isTemplate && (flags.job || flags.worker))
+    throw new Failure('--per-version runs two versions side by side, which a job or a worker must not do', 2);
+  if (flags.schedule && spec.kind !== 'job') throw new Failure('--schedule needs --job', 2);
+
+  const schedule = spec.kind === 'job' ? (flags.schedule as string) || 'daily' : undefined;
   const location = copyVariables('MUSTER_ENDPOINTS', 'MUSTER_NAMESPACE');
-  const spec = parseRunOptions(invocation);
   const { name } = spec;
   const user = (flags['system-user'] as string) || name;
   const directory = escapePath(resolve((flags.directory as string) || `/opt/${name}`));
@@ -103,7 +113,7 @@ function writeServiceUnit(invocation: Invocation): void {
   const version = isTemplate ? ['--version=%i'] : [];
 
   const file = isTemplate ? `${name}@.service` : `${name}.service`;
-  writeUnit(file, {
+  const files = writeUnit(file, {
     description: isTemplate ? `${name} %i` : name,
     user: escapePath(user),
     directory: isTemplate ? `${directory}/%i` : directory,
@@ -115,18 +125,21 @@ function writeServiceUnit(invocation: Invocation): void {
       ...[...formatRunFlags(flags), '--', ...args.slice(1)].map(quoteArgument),
     ],
     specs: [spec],
+    schedule,
   });
 
+  const hosts = schedule
+    ? `on the one host that is to run the job (${schedule}), with`
+    : 'on each host that has';
+  const enabled = schedule ? `${name}.timer` : isTemplate ? `${name}@VERSION` : name;
   console.log(
-    `Written: ${file}. Then, on each host that has musterd installed globally:\n  sudo useradd --system ${user}`,
+    `Written: ${files.join(', ')}. Then, ${hosts} musterd installed globally:\n  sudo useradd --system ${user}`,
   );
   if (hasTls)
     console.log(
       `  sudo install -D -o ${user} -m 600 -t /etc/${name} ${name}/*.pem   (from musterd cert issue)`,
     );
-  console.log(
-    `  sudo cp ${file} /etc/systemd/system/\n  sudo systemctl enable --now ${isTemplate ? `${name}@VERSION` : name}`,
-  );
+  console.log(`  sudo cp ${files.join(' ')} /etc/systemd/system/\n  sudo systemctl enable --now ${enabled}`);
 }
 
 function writeUpUnit({ flags }: Invocation): void {
@@ -149,14 +162,21 @@ function writeUpUnit({ flags }: Invocation): void {
   );
 }
 
-function writeUnit(file: string, { description, user, directory, variables, words, specs }: Unit): void {
-  if (existsSync(file)) throw new Failure(`nothing was written: ${file} would be overwritten`);
-  const addUpSeconds = (measureMs: (spec: ServiceSpec) => number) =>
-    Math.ceil(specs.reduce((sum, spec) => sum + measureMs(spec), SPARE_MS) / 1000);
+/** Returns the names of the files. */
+function writeUnit(file: string, unit: Unit): string[] {
+  const texts = new Map([[file, formatService(unit)]]);
+  if (unit.schedule)
+    texts.set(file.replace(/service$/, 'timer'), formatTimer(unit.description, unit.schedule));
 
-  writeFileSync(
-    file,
-    `[Unit]
+  const files = [...texts.keys()];
+  const there = files.filter((name) => existsSync(name));
+  if (there.length > 0) throw new Failure(`nothing was written: ${there.join(' and ')} would be overwritten`);
+  for (const [name, text] of texts) writeFileSync(name, text);
+  return files;
+}
+
+function formatService({ description, user, directory, variables, words, specs, schedule }: Unit): string {
+  return `[Unit]
 Description=${description}
 Wants=network-online.target
 # On a host that also runs a member, the member must outlast the drain.
@@ -168,24 +188,45 @@ WorkingDirectory=${directory}
 ${variables.map((variable) => `Environment=${variable}`).join('\n')}
 ExecStart=/usr/bin/env musterd ${words.join(' ')}
 ${specs.some(({ configs }) => configs.length > 0) ? CONFIG_DIRECTORIES : ''}\
-# A start succeeds only when musterd reports that the programs serve.
-Type=notify
-NotifyAccess=all
-TimeoutStartSec=${addUpSeconds(({ health }) => health.startLimitMs)}
 # Only musterd gets SIGTERM, and passes it on after the drain. By default, systemd would signal the programs at once.
 KillMode=mixed
-TimeoutStopSec=${addUpSeconds(estimateStopMs)}
+TimeoutStopSec=${addUpSeconds(specs, estimateStopMs)}
+NoNewPrivileges=yes
+LimitNOFILE=65536
+${schedule ? JOB_SETTINGS : formatDaemonSettings(specs)}`;
+}
+
+function formatDaemonSettings(specs: readonly ServiceSpec[]): string {
+  return `# A start succeeds only when musterd reports that the programs serve.
+Type=notify
+NotifyAccess=all
+TimeoutStartSec=${addUpSeconds(specs, ({ startPeriodMs, health }) => startPeriodMs ?? health.startLimitMs)}
 # Java and shells exit with 143 at SIGTERM.
 SuccessExitStatus=143
 Restart=on-failure
 RestartSec=5
-NoNewPrivileges=yes
-LimitNOFILE=65536
 
 [Install]
 WantedBy=multi-user.target
-`,
-  );
+`;
+}
+
+function formatTimer(description: string, schedule: string): string {
+  return `[Unit]
+Description=${description}
+
+[Timer]
+OnCalendar=${escapePath(schedule)}
+# A run that was due while the host was off follows its next boot.
+Persistent=true
+
+[Install]
+WantedBy=timers.target
+`;
+}
+
+function addUpSeconds(specs: readonly ServiceSpec[], measureMs: (spec: ServiceSpec) => number): number {
+  return Math.ceil(specs.reduce((sum, spec) => sum + measureMs(spec), SPARE_MS) / 1000);
 }
 
 function estimateStopMs({ lingerMs = 0, finishMs, graceMs }: ServiceSpec): number {

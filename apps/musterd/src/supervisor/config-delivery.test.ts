@@ -4,9 +4,9 @@ import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { ConfigSpec, ConfigValues, ServiceSpec } from '@muster/supervisor';
 import { until } from '../../../../test/support/until.ts';
+import { buildSpec } from '../application/spec.ts';
 import { ConfigDelivery, checkValues } from './config-delivery.ts';
 import { readConfigFlags } from './config-options.ts';
-import { buildSpec } from './run-options.ts';
 
 const env = { PATH: process.env.PATH, INHERITED: 'up' };
 const describeLaunch = (port: number) => ({ id: 'a', port, findPort: () => 90, env });

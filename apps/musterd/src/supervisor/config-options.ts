@@ -17,7 +17,7 @@ export type WrittenConfig = Omit<ConfigSpec, 'reload'> & { readonly reload: Comm
 
 const TEXTS = { type: 'list', expected: 'a text', accepts: () => true } as const;
 
-/** The flags of `musterd run`. They have no variables, because a program would pass those on to a `musterd` of its own. */
+/** The flags that spell `configs`. */
 export const CONFIG_FIELDS = {
   config: {
     ...TEXTS,

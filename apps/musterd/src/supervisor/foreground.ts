@@ -21,7 +21,8 @@ export async function awaitEnding(loop: MainLoop, service: LoneService, agent: A
   const isWhole = (await agent.close()) && !service.instances.some(({ wasCut }) => wasCut);
 
   const { instance } = service;
-  const ending = instance.ending ?? { status: instance.program ? 1 : 0 };
+  // A job that was stopped before its start has not done its work.
+  const ending = instance.ending ?? { status: instance.program || service.spec.kind === 'job' ? 1 : 0 };
   return ending.status === 0 && !isWhole ? { status: 1 } : ending;
 }
 

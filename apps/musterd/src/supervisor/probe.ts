@@ -9,6 +9,7 @@ import { getInstance, send } from '@muster/sdk/admin';
 import { createHealthCheck, createProbeTlsChooser, type ProbeTlsChooser } from '@muster/sdk/health-check';
 import { isServing } from '@muster/services';
 import {
+  adviseKinds,
   type CheckResult,
   DEADLINES,
   type Launch,
@@ -17,6 +18,7 @@ import {
   type Say,
   type ServiceSpec,
   speaksHttp,
+  spellField,
 } from '@muster/supervisor';
 import { describeForeign, endpoints } from '../client/project.ts';
 import { answers } from '../process/ports.ts';
@@ -142,8 +144,11 @@ export class ProgramProbe implements Probe {
       return { obstacle: 'foreignPort', reason };
     }
 
-    // The second look finds a better address if the program began to listen during the first.
-    this.#host = (await findHost(hosts, launch.port)) ?? host;
+    // A port that has closed meanwhile had no owner to find. And if the program began to listen during the first look, this one finds a better address.
+    const confirmed = await findHost(hosts, launch.port);
+    if (confirmed === undefined) return { obstacle: 'program', reason: this.#describeClosedPort(hosts) };
+
+    this.#host = confirmed;
     return { url: this.#formatPublicUrl() };
   }
 
@@ -156,18 +161,11 @@ export class ProgramProbe implements Probe {
   #describeClosedPort(hosts: readonly string[]): string {
     const { spec, launch } = this.#subject;
     const urls = hosts.map((host) => formatUrl(spec.scheme, host, launch.port)).join(' or ');
-    // Only a service of `muster.yaml` has a folder. There, `--port` would move the registry.
-    if (spec.directory !== undefined) {
-      const advice =
-        'If it has a port of its own, give its service `port: NUMBER`. If it opens none, give it `register: false`';
-      return `nothing answers at ${urls}. Does it listen on the port that PORT says? ${advice}`;
-    }
-
-    const callsOthers = spec.upstreams.length > 0 || spec.setsProxy;
-    const does = callsOthers ? 'That is fine if it only calls services. If not, does' : 'Does';
-    const advice =
-      "--port names another, and '$PORT' needs quotes in a command, or your shell puts nothing there";
-    return `nothing answers at ${urls}. ${does} it listen on the port that PORT says? ${advice}`;
+    const quotes = spec.isFromFlags
+      ? " '$PORT' needs quotes in a command, or your shell puts nothing there."
+      : '';
+    const ownPort = `If it has a port of its own, give it ${spellField(spec, 'port', 'NUMBER')}`;
+    return `nothing answers at ${urls}. Does it listen on the port that PORT says?${quotes} ${ownPort}. ${adviseKinds(spec)}`;
   }
 
   /** Returns whether the program has stopped answering at its host, and answers at a new address of this machine. */

@@ -11,7 +11,7 @@ import type { Instance } from '../instance/instance.ts';
 import type { Replica } from './replica.ts';
 import type { ReplicaSet } from './replica-set.ts';
 import { Restart } from './restart.ts';
-import { mustStopFirst } from './restart-plan.ts';
+import { changeStopsFirst } from './restart-plan.ts';
 
 type ChangeState =
   /** The change may interrupt the program, so it waits until no other host changes the service. Nothing has changed yet. */
@@ -65,7 +65,7 @@ export class Change {
     this.#values = values;
     this.#notices = new Notices(host.say);
 
-    const mayInterrupt = canReload(replica.instance, values) || mustStopFirst(replica.spec, [replica]);
+    const mayInterrupt = canReload(replica.instance, values) || changeStopsFirst(replica);
     this.#turn = mayInterrupt ? host.registry.takeTurn(replica.spec) : undefined;
     this.#failedAttempts = this.#turn && loop.track(this.#turn.granted);
     this.#registry = new Poll(loop, async () => ({
@@ -108,6 +108,10 @@ export class Change {
 
   get #changed(): ConfigValues {
     return listChanged(this.#values, this.#before);
+  }
+
+  get #startTimeoutMs(): number {
+    return this.#instance.startTime.findTimeoutMs(this.#replica.spec);
   }
 
   #awaitTurn(): ChangeState | undefined {
@@ -155,7 +159,7 @@ export class Change {
   #awaitRelaunch(): ChangeState | undefined {
     const { instance, isUp, isHeld } = this.#replica;
     const isOver = isUp || isHeld || instance.awaitsRegistry || this.#isCancelled;
-    return isOver || this.#machine.hasLasted(DEADLINES.restart.timeoutMs) ? 'leaving' : undefined;
+    return isOver || this.#machine.hasLasted(this.#startTimeoutMs) ? 'leaving' : undefined;
   }
 
   /** Refuses the values and returns true if they have failed with the same code on any host, have not worked here, and this instance has something to lose. */
@@ -200,16 +204,8 @@ export class Change {
   /** Without `values`, the successor gets those of any other start. */
   #replace(values: ConfigValues | undefined): void {
     const { spec } = this.#replica;
-    const timeoutMs = Math.max(DEADLINES.restart.timeoutMs, spec.health.startLimitMs);
     const change = { old: this.#replica, delivery: values && { values, isOnProbation: true } };
-    this.#restart = new Restart(
-      this.#loop,
-      this.#host,
-      this.#replicas,
-      spec,
-      { timeoutMs, change },
-      this.#host.say,
-    );
+    this.#restart = new Restart(this.#loop, this.#host, this.#replicas, spec, { change }, this.#host.say);
   }
 
   #awaitReplacement(): ChangeState | undefined {
@@ -232,7 +228,7 @@ export class Change {
     const isOver = !replica || replica.isUp || replica.isHeld;
     if (isOver || this.#isCancelled || !this.#turn) return 'leaving';
 
-    return this.#machine.hasLasted(DEADLINES.restart.timeoutMs) ? 'leaving' : undefined;
+    return this.#machine.hasLasted(this.#startTimeoutMs) ? 'leaving' : undefined;
   }
 
   #fail(reason: string): void {

@@ -4,6 +4,7 @@ import { Reader } from '../configs/reader.ts';
 import type { Host, Say } from '../core/host.ts';
 import type { MainLoop } from '../core/main-loop.ts';
 import type { ServiceSpec } from '../core/service-spec.ts';
+import { StartTime } from '../instance/start-time.ts';
 import { Replica, type ReplicaStatus } from './replica.ts';
 import { SupervisorError } from './supervisor-error.ts';
 
@@ -21,6 +22,7 @@ export class ReplicaSet {
   readonly #ranks = new Map<string, number>();
   readonly #sayEnd: Say;
   readonly #failures = new Map<string, Failures>();
+  readonly #startTimes = new Map<string, StartTime>();
 
   /** `sayEnd` gets the news that a program has ended, and is not started again. */
   constructor(loop: MainLoop, host: Host, sayEnd: Say) {
@@ -35,7 +37,8 @@ export class ReplicaSet {
 
   add(spec: ServiceSpec, index: number): Replica {
     const reader = spec.configs.length > 0 ? this.#findReader(spec, index) : undefined;
-    const replica = new Replica(this.#loop, this.#host, spec, { index, reader, sayEnd: this.#sayEnd });
+    const place = { index, reader, startTime: this.getStartTime(spec.key), sayEnd: this.#sayEnd };
+    const replica = new Replica(this.#loop, this.#host, spec, place);
     if (!this.#ranks.has(spec.key)) this.#ranks.set(spec.key, this.#ranks.size);
     const getRank = ({ spec }: Replica) => this.#ranks.get(spec.key) ?? 0;
     this.all = [...this.all, replica].sort((a, b) => getRank(a) - getRank(b));
@@ -70,6 +73,10 @@ export class ReplicaSet {
     const failures = this.#failures.get(key) ?? new Failures();
     this.#failures.set(key, failures);
     return failures;
+  }
+
+  getStartTime(key: string): StartTime {
+    return this.#startTimes.getOrInsertComputed(key, () => new StartTime());
   }
 
   #findReader(spec: ServiceSpec, index: number): Reader {

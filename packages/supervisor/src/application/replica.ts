@@ -3,9 +3,10 @@ import type { Reader } from '../configs/reader.ts';
 import { DEADLINES } from '../core/deadlines.ts';
 import { describeEnding, type Ending, type Host, type Say } from '../core/host.ts';
 import type { MainLoop } from '../core/main-loop.ts';
-import { type ServiceSpec, takesCalls } from '../core/service-spec.ts';
+import { type ServiceSpec, spellField, takesCalls } from '../core/service-spec.ts';
 import { StateMachine } from '../core/state-machine.ts';
 import { type Delivery, Instance } from '../instance/instance.ts';
+import type { StartTime } from '../instance/start-time.ts';
 import type { Stop } from '../instance/stop.ts';
 
 type ReplicaState =
@@ -53,6 +54,7 @@ export type Obstacle = {
 type Place = {
   readonly index: number;
   readonly reader: Reader | undefined;
+  readonly startTime: StartTime;
   /** Gets the news that the program has ended, and is not started again. */
   readonly sayEnd: Say;
 };
@@ -83,11 +85,11 @@ export class Replica {
   #delayMs = 0;
 
   /** Lists the first instance as `starting`. Its program waits for `start`. */
-  constructor(loop: MainLoop, host: Host, spec: ServiceSpec, { index, reader, sayEnd }: Place) {
+  constructor(loop: MainLoop, host: Host, spec: ServiceSpec, { index, reader, startTime, sayEnd }: Place) {
     this.spec = spec;
     this.index = index;
     this.label = spec.replicas > 1 ? `${spec.key}-${index + 1}` : spec.key;
-    this.instance = new Instance(loop, host, spec, this.label);
+    this.instance = new Instance(loop, host, spec, { label: this.label, startTime });
     this.#loop = loop;
     this.#host = host;
     this.reader = reader;
@@ -234,14 +236,15 @@ export class Replica {
   #startAgain(): void {
     this.#renews = false;
     this.restarts++;
-    this.instance = new Instance(this.#loop, this.#host, this.spec, this.label, this.instance);
+    const place = { label: this.label, startTime: this.instance.startTime };
+    this.instance = new Instance(this.#loop, this.#host, this.spec, place, this.instance);
     this.start();
   }
 
   #reportEnd(): void {
     const hasLeftForeground = this.instance.ending?.status === 0 && takesCalls(this.spec);
     const hint = hasLeftForeground
-      ? '. A server must stay in the foreground, and a job needs register: false'
+      ? `. A server must stay in the foreground, and a job needs ${spellField(this.spec, 'job', true)}`
       : '';
     this.#sayEnd(`${this.label}: ${this.#describeEnd()}${hint}`);
   }

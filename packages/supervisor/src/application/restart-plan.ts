@@ -5,7 +5,7 @@ import type { Replica } from './replica.ts';
 import { SupervisorError } from './supervisor-error.ts';
 
 export type RestartOptions = {
-  /** A new instance has this long to become ready, or a job to end. `DEADLINES.restart` has the default. */
+  /** A new instance has this long to become ready, or a job to end. `StartTime` has the default. */
   readonly timeoutMs?: number | undefined;
   /** The user has asked for a canary, so the restart fails unless the new version has a rollout. A plain restart joins a running rollout too. */
   readonly isCanary?: boolean;
@@ -43,7 +43,14 @@ export function planRestart(spec: ServiceSpec, old: readonly Replica[], joinsRol
 
 /** A change of the `configs` replaces one replica, and leaves the others. */
 export function planChange(old: Replica): Batch[] {
-  return [{ indexes: [old.index], old: [old], stopsFirst: mustStopFirst(old.spec, [old]) }];
+  return [{ indexes: [old.index], old: [old], stopsFirst: changeStopsFirst(old) }];
+}
+
+/** Nobody has asked for this replacement, so it takes no risk with a program that may do its work without any calls. */
+export function changeStopsFirst(old: Replica): boolean {
+  const { spec, instance } = old;
+  const mayWorkAlone = instance.isRunning && !instance.url && spec.updateOrder !== 'start-first';
+  return mayWorkAlone || mustStopFirst(spec, [old]);
 }
 
 /** Programs that have not opened the ports that they were given may listen on the one that the file names now. They get no calls. */

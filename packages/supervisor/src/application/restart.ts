@@ -4,7 +4,7 @@ import { describeEnding, type Host, type RolloutProgress, type Say } from '../co
 import type { MainLoop, Task } from '../core/main-loop.ts';
 import { Notices } from '../core/notices.ts';
 import { Poll } from '../core/poll.ts';
-import { type ServiceSpec, speaksHttp, takesCalls } from '../core/service-spec.ts';
+import { type ServiceSpec, speaksHttp, spellField, takesCalls } from '../core/service-spec.ts';
 import { StateMachine } from '../core/state-machine.ts';
 import type { Delivery, Instance } from '../instance/instance.ts';
 import { findObstacle } from './order.ts';
@@ -147,9 +147,13 @@ export class Restart {
   }
 
   get #timeoutMs(): number {
+    return this.#options.timeoutMs ?? this.#usualTimeoutMs;
+  }
+
+  get #usualTimeoutMs(): number {
     // A migration that is cut off may leave its work half done.
-    const usualMs = this.#spec.kind === 'job' ? Number.POSITIVE_INFINITY : DEADLINES.restart.timeoutMs;
-    return this.#options.timeoutMs ?? usualMs;
+    if (this.#spec.kind === 'job') return Number.POSITIVE_INFINITY;
+    return this.#replicas.getStartTime(this.#spec.key).findTimeoutMs(this.#spec);
   }
 
   async #prepare(): Promise<void> {
@@ -296,7 +300,9 @@ export class Restart {
   }
 
   /** A value must not be blamed for an outage of the registry. */
-  #isOverdue({ awaitsRegistry }: Instance): boolean {
+  #isOverdue({ awaitsRegistry, isReady }: Instance): boolean {
+    // The moment for which a program must stay ready is no part of its start period.
+    if (isReady && this.#options.timeoutMs === undefined) return false;
     if (this.#options.change && awaitsRegistry) this.#excusedAtMs = this.#loop.nowMs;
     return this.#loop.hasReached(Math.max(this.#machine.sinceMs, this.#excusedAtMs) + this.#timeoutMs);
   }
@@ -470,12 +476,12 @@ export class Restart {
     if (this.#restored.every(({ isUp, isHeld }) => isUp || isHeld)) return 'done';
 
     const hasCrashed = this.#restored.some(({ instance, isUp }) => instance.ending && !isUp);
-    const limitMs = Math.max(this.#timeoutMs, DEADLINES.restart.timeoutMs);
+    const limitMs = Math.max(this.#timeoutMs, this.#usualTimeoutMs);
     if (!hasCrashed && !this.#machine.hasLasted(limitMs)) return undefined;
 
-    this.#say(
-      `${this.#spec.key} does not work with the earlier settings either: \`musterd logs ${this.#spec.key}\` shows why`,
-    );
+    const { key, isFromFlags } = this.#spec;
+    const output = isFromFlags ? 'its output' : `\`musterd logs ${key}\``;
+    this.#say(`${key} does not work with the earlier settings either: ${output} shows why`);
     return 'done';
   }
 
@@ -494,7 +500,9 @@ export class Restart {
     else this.#refuse(`its new instance failed: ${problem}`);
 
     if (!instance.hasRegressed && this.#batch.old.some((replica) => replica.instance.isRunning))
-      this.#say(`If two copies of ${key} cannot run side by side, give it \`update_order: stop-first\``);
+      this.#say(
+        `If two copies of ${key} cannot run side by side, give it ${spellField(this.#spec, 'update_order', 'stop-first')}`,
+      );
   }
 
   #addLastLines(): void {
@@ -503,7 +511,7 @@ export class Restart {
   }
 }
 
-function describeSuccess({ id, spec, url, ending }: Instance): string {
+export function describeSuccess({ id, spec, url, ending }: Instance): string {
   if (ending) return `${id} has completed`;
   return takesCalls(spec) ? `${id} serves at ${url}` : `${id} runs`;
 }

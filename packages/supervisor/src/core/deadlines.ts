@@ -22,6 +22,8 @@ export const DEADLINES = {
     checkEveryMs: 1_000,
     /** A program that is not ready after this long is unhealthy by default. */
     limitMs: 60_000,
+    /** A program whose last start was slow gets this many times as long as that. */
+    slowFactor: 3,
     /** After this long the user is told what an instance waits for. */
     noticeMs: { foreignPort: 0, registry: 3_000, program: 10_000 },
   },
@@ -37,7 +39,7 @@ export const DEADLINES = {
   },
 
   restart: {
-    /** A new instance has this long to become ready by default. A job has no limit by default. */
+    /** A new instance has at least this long to become ready by default. A job has no limit by default. */
     timeoutMs: 60_000,
     /** A new instance must stay ready this long before it replaces an old one. */
     minReadyMs: 1_000,

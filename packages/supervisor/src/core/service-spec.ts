@@ -16,6 +16,8 @@ export type ServiceSpec = {
   readonly name: string;
   /** What the program does, and who registers it. */
   readonly kind: ServiceKind;
+  /** Whether a command line has declared it, so that advice names flags and not fields. */
+  readonly isFromFlags?: boolean;
 
   /** The program. Placeholders such as `${PORT}` are expanded for each instance. */
   readonly command: CommandLine;
@@ -40,6 +42,8 @@ export type ServiceSpec = {
   readonly fields: InstancePut;
   /** How the supervisor learns that an instance is ready, and that it stays healthy. */
   readonly health: HealthSpec;
+  /** The time that a start may take. By default `StartTime` decides. */
+  readonly startPeriodMs?: number | undefined;
 
   /** The services that the program calls through ports of the proxy. */
   readonly upstreams: readonly UpstreamSpec[];
@@ -100,7 +104,7 @@ export type HealthSpec = {
   readonly startIntervalMs: number;
   /** This many failed checks in a row make a ready instance unhealthy. */
   readonly retries: number;
-  /** An instance that is not ready this long after its start is unhealthy. */
+  /** An instance that is not ready this long after its start is unhealthy, unless `StartTime` knows better. */
   readonly startLimitMs: number;
 };
 
@@ -136,6 +140,23 @@ export type Dependency = {
   /** Whether `musterd restart` of that service also restarts the dependent service. */
   readonly restarts: boolean;
 };
+
+/** Spells a field as the service's owner would write it: as `--stop-signal SIGINT`, or as `stop_signal: SIGINT`. */
+export function spellField(
+  { isFromFlags }: Pick<ServiceSpec, 'isFromFlags'>,
+  field: string,
+  value?: string | true,
+): string {
+  if (!isFromFlags) return value === undefined ? `\`${field}\`` : `\`${field}: ${value}\``;
+
+  const flag = `--${field.replaceAll('_', '-')}`;
+  return typeof value === 'string' ? `${flag} ${value}` : flag;
+}
+
+/** Tells the owner of a program that opens no port what it needs. */
+export function adviseKinds(spec: ServiceSpec): string {
+  return `If it opens no port, give it ${spellField(spec, 'worker', true)}, or ${spellField(spec, 'job', true)} if it runs to its end`;
+}
 
 export const speaksHttp = ({ scheme }: Pick<ServiceSpec, 'scheme'>): boolean =>
   /^(https?|wss?|h2c|grpcs?)$/.test(scheme);

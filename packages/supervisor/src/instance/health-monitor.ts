@@ -4,8 +4,9 @@ import type { CheckResult, ListingState, Location, Probe, Say } from '../core/ho
 import type { MainLoop } from '../core/main-loop.ts';
 import { Notices } from '../core/notices.ts';
 import { Poll } from '../core/poll.ts';
-import { type ServiceSpec, takesCalls } from '../core/service-spec.ts';
+import { type ServiceSpec, spellField, takesCalls } from '../core/service-spec.ts';
 import { StateMachine } from '../core/state-machine.ts';
+import type { StartTime } from './start-time.ts';
 
 type MonitorState =
   /** The program does not listen yet. */
@@ -16,6 +17,13 @@ type MonitorState =
   | 'comparing'
   /** The program has been ready, and is checked from time to time. */
   | 'watching';
+
+/** What is known of the service's earlier programs. */
+type Predecessors = {
+  readonly startTime: StartTime;
+  /** Whether the program replaces one that answers without a server error. */
+  readonly replacesWorking: boolean;
+};
 
 /** Finds out when a program is ready, and whether it stays healthy. */
 export class HealthMonitor {
@@ -32,7 +40,10 @@ export class HealthMonitor {
   readonly #locations: Poll<Location>;
   readonly #answers: Poll<CheckResult>;
   readonly #checks: Poll<CheckResult>;
+  readonly #startTime: StartTime;
   readonly #startedAtMs: number;
+  /** Whether the start has ever waited for the registry, so that its length says nothing of the program. */
+  #hasLackedRegistry = false;
   /** Since when the program has answered only with server errors other than 503, while it is compared. */
   #failingSinceMs: number | undefined;
   #hasShownError = false;
@@ -41,7 +52,14 @@ export class HealthMonitor {
   #output: string | undefined;
   #failuresInARow = 0;
 
-  constructor(loop: MainLoop, spec: ServiceSpec, probe: Probe, say: Say, replacesWorking: boolean) {
+  constructor(
+    loop: MainLoop,
+    spec: ServiceSpec,
+    probe: Probe,
+    say: Say,
+    { startTime, replacesWorking }: Predecessors,
+  ) {
+    this.#startTime = startTime;
     this.#loop = loop;
     this.#spec = spec;
     this.#probe = probe;
@@ -55,7 +73,7 @@ export class HealthMonitor {
       locating: { next: () => (this.#locate() ? 'proving' : undefined) },
       proving: { next: () => (this.#proveReadiness() ? proven : undefined) },
       comparing: { next: () => (this.#answersWell() ? 'watching' : undefined) },
-      watching: { next: () => void this.#watch() },
+      watching: { enter: () => this.#noteStartTime(), next: () => void this.#watch() },
     });
   }
 
@@ -71,7 +89,7 @@ export class HealthMonitor {
   /** Whether the program fails its checks, or has taken too long to become ready. */
   get isUnhealthy(): boolean {
     if (this.hasBeenReady) return this.#health === 'critical';
-    return this.#hasRun(this.#spec.health.startLimitMs);
+    return this.#hasRun(this.#startTime.findLimitMs(this.#spec));
   }
 
   /** Whether the program's server errors have lasted too long for a warm-up. */
@@ -107,6 +125,7 @@ export class HealthMonitor {
     if (!location) return false;
 
     this.lacksRegistry = 'obstacle' in location && location.obstacle === 'registry';
+    this.#hasLackedRegistry ||= this.lacksRegistry;
     if ('obstacle' in location) {
       this.#explainWait(location.obstacle, location.reason);
       return false;
@@ -138,8 +157,7 @@ export class HealthMonitor {
     }
 
     const problem = answer?.reason ?? 'it has not answered a request';
-    const advice =
-      '`health` names another path to ask, and a program that speaks no HTTP needs the scheme tcp';
+    const advice = `${spellField(this.#spec, 'health')} names another path to ask, and a program that speaks no HTTP needs the scheme tcp`;
     this.#explainWait('program', `its port is open, but that is not enough (${problem}). ${advice}`);
     return false;
   }
@@ -169,6 +187,10 @@ export class HealthMonitor {
     const outlook = this.url ? 'listens, and gets calls' : 'runs, and is ready';
     this.#notices.sayOnce(`${this.#spec.name} ${outlook} once its check passes: ${this.problem}`, 'check');
     return false;
+  }
+
+  #noteStartTime(): void {
+    if (!this.#hasLackedRegistry) this.#startTime.lastMs = this.#loop.nowMs - this.#startedAtMs;
   }
 
   #watch(): void {

@@ -15,13 +15,14 @@ import {
 import type { MainLoop, Task } from '../core/main-loop.ts';
 import { Notices } from '../core/notices.ts';
 import { Poll } from '../core/poll.ts';
-import { type ServiceSpec, type Signal, takesCalls } from '../core/service-spec.ts';
+import { type ServiceSpec, type Signal, spellField, takesCalls } from '../core/service-spec.ts';
 import { StateMachine } from '../core/state-machine.ts';
 import { OwnRequests } from '../evidence/own-requests.ts';
 import { needsSampler, Sampler } from '../evidence/sampler.ts';
 import { HealthMonitor } from './health-monitor.ts';
 import type { InstanceState } from './instance-state.ts';
 import { Registration } from './registration.ts';
+import type { StartTime } from './start-time.ts';
 import {
   chooseGraceMs,
   chooseLeftoversGraceMs,
@@ -45,10 +46,19 @@ export type Delivery = {
   readonly isOnProbation: boolean;
 };
 
+/** An instance's place in its service. */
+type Place = {
+  /** The name of the instance in the output. */
+  readonly label: string;
+  readonly startTime: StartTime;
+};
+
 /** One run of a program as an instance of a service, from its first listing until nothing of it is left. */
 export class Instance {
   readonly spec: ServiceSpec;
   readonly id: string;
+  /** All instances of the service share it. */
+  readonly startTime: StartTime;
   /** The program, once it has been started. */
   program: Program | undefined;
   /** What the program was started with, or was last reloaded with. */
@@ -92,10 +102,17 @@ export class Instance {
   #hasFollowedHangUp = false;
   #wasUnhealthy = false;
 
-  /** Lists the instance as `starting`. The registry must have prepared `spec`. `label` names the instance in the output. */
-  constructor(loop: MainLoop, host: Host, spec: ServiceSpec, label = spec.key, predecessor?: Instance) {
+  /** Lists the instance as `starting`. The registry must have prepared `spec`. */
+  constructor(
+    loop: MainLoop,
+    host: Host,
+    spec: ServiceSpec,
+    { label, startTime }: Place,
+    predecessor?: Instance,
+  ) {
     const former = predecessor && predecessor.#registration.handover === 'leaving' ? predecessor : undefined;
     this.spec = spec;
+    this.startTime = startTime;
     this.id = former?.id ?? spec.id ?? host.createId(spec);
     this.#givenPort = former?.port ?? spec.port;
     this.#loop = loop;
@@ -166,6 +183,11 @@ export class Instance {
 
   get isReady(): boolean {
     return this.isRunning && this.state === 'serving' && !this.isUnhealthy;
+  }
+
+  /** Whether the program is starting, and still has time for that. */
+  get isStartingInTime(): boolean {
+    return this.isRunning && this.state === 'starting' && !this.#monitor?.hasBeenReady && !this.isUnhealthy;
   }
 
   /** Whether the program has done its part of the start, and the registry does not answer. */
@@ -280,7 +302,8 @@ export class Instance {
     this.startedAtMs = this.#loop.nowMs;
     this.#exit = this.#loop.track(program.exited);
     this.#group = new Poll(this.#loop, () => program.inspectGroup());
-    this.#monitor = new HealthMonitor(this.#loop, this.spec, probe, this.#host.say, this.#replacesWorking);
+    const predecessors = { startTime: this.startTime, replacesWorking: this.#replacesWorking };
+    this.#monitor = new HealthMonitor(this.#loop, this.spec, probe, this.#host.say, predecessors);
   }
 
   #awaitReadiness(): InstanceState | undefined {
@@ -381,7 +404,7 @@ export class Instance {
 
   #reportCut(): void {
     this.wasCut = true;
-    this.#notices.sayOnce(describeCut([this.#label]));
+    this.#notices.sayOnce(describeCut([this.#label], this.spec));
   }
 
   #signalProgram(): void {
@@ -478,7 +501,7 @@ export class Instance {
 
   #interrupt(): void {
     this.#host.say(
-      `${this.#label} gets SIGINT, because it did not end at SIGTERM. \`stop_signal: SIGINT\` would save that wait`,
+      `${this.#label} gets SIGINT, because it did not end at SIGTERM. ${spellField(this.spec, 'stop_signal', 'SIGINT')} would save that wait`,
     );
     this.#send('SIGINT');
   }

@@ -1,7 +1,7 @@
 /** The pure decisions of a stop: how long the signal is held back, which signal it is, and when SIGKILL follows. */
 import { DEADLINES } from '../core/deadlines.ts';
 import type { Connection, PortUsage } from '../core/host.ts';
-import { type ServiceSpec, type Signal, speaksHttp } from '../core/service-spec.ts';
+import { type ServiceSpec, type Signal, speaksHttp, spellField } from '../core/service-spec.ts';
 
 /** A request to stop an instance. */
 export type Stop = {
@@ -103,7 +103,7 @@ export function findSignalTimeMs(
 }
 
 /** Tells the user that the programs with these names were stopped while something was still owed on their connections. */
-export function describeCut(names: readonly string[]): string {
-  const advice = '`finish` gives them more time';
+export function describeCut(names: readonly string[], spec: Pick<ServiceSpec, 'isFromFlags'> = {}): string {
+  const advice = `${spellField(spec, 'finish')} gives them more time`;
   return `connections to ${names.join(', ')} were still in use at the stop, and may have been cut. ${advice}`;
 }

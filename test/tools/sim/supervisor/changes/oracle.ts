@@ -85,7 +85,8 @@ export class ChangeOracle {
       this.#world.check(!isRepeated, 'promoted', `${launch.id} starts with ${value.versions} after a crash`);
     }
 
-    listing.onDrain = () => this.#checkAvailability(program, version.isExclusive);
+    listing.onDrain = () =>
+      this.#checkAvailability(program, version.isExclusive || version.kind === 'worker');
     program.onReload = () => {
       this.#checkContainment(program);
       if (!program.servesWell) this.#checkAvailability(program, true);
