@@ -29,6 +29,10 @@ const PROGRAMS = {
   tcp: `require('node:net').createServer((peer) => peer.on('error', () => {}).once('data', () => {
     setInterval(() => peer.write('x'), 200);
   })).listen(process.env.PORT);`,
+  pausing: `require('node:net').createServer({ allowHalfOpen: true }, (peer) => peer.on('error', () => {}).once('data', () => {
+    peer.write('begun, ');
+    setTimeout(() => peer.end('finished'), Number(process.env.PAUSE_MS));
+  })).listen(process.env.PORT);`,
   grpc: `require('node:http2').createServer().on('stream', (stream) => {
     const head = { 'content-type': 'application/grpc', 'grpc-status': process.env.STATUS };
     stream.on('error', () => {}).respond(head, { endStream: true });
@@ -111,6 +115,30 @@ describe('a command', { concurrency: true, timeout: 120_000 }, () => {
     assert.equal(await up.stop('SIGINT'), 'exit code 1');
     await awaitOutput(up, /Everything has stopped, but connections to store/);
     await last.isReset;
+  });
+
+  test('waits for an answer of plain TCP that pauses, or fails together with its client', async () => {
+    using project = await createProject();
+    const [short = 0, long = 0] = await freePorts(2);
+    const pause = (ms: number) => ({ scheme: 'tcp', environment: { PAUSE_MS: `${ms}` } });
+    project.write({
+      short: describeService('pausing', { ...pause(10_000), upstream: `short=${short}` }),
+      long: describeService('pausing', { ...pause(600_000), upstream: `long=${long}`, finish: 5 }),
+    });
+    const up = await project.up();
+    const stopDuringAnswer = async (name: string, port: number) => {
+      const socket = connect(port, '127.0.0.1');
+      socket.write('query');
+      await once(socket, 'readable');
+      const answer = text(socket).catch(({ code }) => code);
+      return [(await project.command('stop', name)).status, await answer];
+    };
+
+    assert.deepEqual(await Promise.all([stopDuringAnswer('short', short), stopDuringAnswer('long', long)]), [
+      [0, 'begun, finished'],
+      [1, 'ECONNRESET'],
+    ]);
+    await up.stop('SIGINT');
   });
 
   test('keeps the old instances if only the new version answers with a server error', async () => {

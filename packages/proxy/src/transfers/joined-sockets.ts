@@ -12,6 +12,8 @@ export class JoinedSockets implements Transfer {
   readonly #conversation = new Conversation(performance.now());
   /** Whether bytes of the client have not reached the instance. */
   #hasRefused = false;
+  /** Whether the instance was told of the end while it still had time to answer. */
+  #wasToldBeforeCut = false;
   /** When the drain began, while there is one. */
   #drainingSinceMs: number | undefined;
   #timer: NodeJS.Timeout | undefined;
@@ -39,7 +41,16 @@ export class JoinedSockets implements Transfer {
 
   get isOwed(): boolean {
     if (this.#client.writableLength > 0) return true;
-    return !this.#client.writableFinished && isOwed(this.#describe());
+    if (this.#client.writableFinished) return false;
+
+    const activity = this.#describe();
+    return isOwed(activity) || (this.#mayBePaused && !activity.marksEnds);
+  }
+
+  /** An idle instance closes its side when a drain has closed the other. One that does not may only pause within its answer. */
+  get #mayBePaused(): boolean {
+    if (!this.drainingInstance || !this.#isDraining) return false;
+    return this.drainingInstance.isCut ? this.#wasToldBeforeCut : !this.#instance.readableEnded;
   }
 
   /** Begins the drain. The result calls it off, unless the instance has been told of the end already. */
@@ -80,6 +91,7 @@ export class JoinedSockets implements Transfer {
   #endIfQuiet(): void {
     if (!this.#isDraining || !isQuiet(this.#describe())) return;
 
+    this.#wasToldBeforeCut ||= !this.drainingInstance?.isCut;
     if (this.#hasRefused) this.#resetClientAfterAnswers();
     else this.#instance.end();
   }
