@@ -1,5 +1,5 @@
 #!/bin/sh
-# undici 7.30.2 and 8.14.1 on Node 24.21.0: a server's 100 (Continue) that was not asked for ends the request.
+# undici 8.14.1: a server's 100 (Continue) that was not asked for ends the request.
 #
 # RFC 9110 (15.2) has a client read one or more 1xx answers before the final one, even where it does not expect them.
 # `node:http` goes on to the final answer. `request` of undici fails, though it reads past a 103 (Early Hints).
@@ -39,9 +39,9 @@ for (const early of ['103 Early Hints', '100 Continue']) {
 process.exit();
 JS
 
-for version in 7.30.2 8.14.1; do
-  npm install --silent --no-save --no-audit --no-fund node@24.21.0 "undici@$version"
-  seen=$(node_modules/node/bin/node early.mjs)
+for version in 8.14.1; do
+  npm install --silent --no-save --no-audit --no-fund "undici@$version"
+  seen=$(node early.mjs)
   printf 'undici %s:\n%s\n' "$version" "$seen"
   [ "$seen" = "103 then 200: node:http 200, undici 200
 100 then 200: node:http 200, undici UND_ERR_SOCKET bad response" ] || {

@@ -1,6 +1,6 @@
 /**
  * A program for tests of `musterd up`, which knows nothing of Muster. `/` calls each URL in CALLS, `/slow` does so after 5.5 s,
- * `/env` shows the variables, and `/flood` writes 100 MB of output. HOW names a flaw. It is plain JavaScript, so that Node 20 runs it.
+ * `/env` shows the variables, and `/flood` writes 100 MB of output. HOW names a flaw.
  */
 export const PROGRAM = `
 const { NAME, CALLS = '', HOW = '', MUSTER_VERSION: version, PORT } = process.env;

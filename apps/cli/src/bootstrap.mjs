@@ -6,7 +6,7 @@ import { isAbsolute, join } from 'node:path';
 if (!process.env.NODE_COMPILE_CACHE) {
   // Use the user's own cache: anybody could plant compiled code in a shared one.
   const caches = process.env.XDG_CACHE_HOME || join(homedir(), '.cache');
-  if (isAbsolute(caches)) module.enableCompileCache?.(join(caches, 'muster', 'code'));
+  if (isAbsolute(caches)) module.enableCompileCache(join(caches, 'muster', 'code'));
 }
 // Deprecation warnings from libraries are of no use to the person running a command.
 process.noDeprecation = true;

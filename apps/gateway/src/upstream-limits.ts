@@ -1,6 +1,6 @@
 /** A cluster sees all clients of a gateway as one, so the gateway limits what each of them has under way there. */
 import { LIMITS, type Limit, Limiter } from '@muster/admission';
-import { addRecent, binaryString, type Clock, deferred, sleep } from '@muster/base';
+import { addRecent, binaryString, type Clock, sleep } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { METHODS, type Method } from '@muster/etcd';
 import {
@@ -198,7 +198,7 @@ function limitedRenewals(api: EtcdApi, clock: Clock): EtcdApi['leaseKeepAlive'] 
   const ofAddress = limited(LIMITS.upstreamRenewals, clock);
   return (request, options = {}) => {
     if (options.caller === undefined) return api.leaseKeepAlive(request, options);
-    const outcome = deferred<Awaited<ReturnType<EtcdApi['leaseKeepAlive']>>>();
+    const outcome = Promise.withResolvers<Awaited<ReturnType<EtcdApi['leaseKeepAlive']>>>();
     const renew = async ({ signal: _, ...left }: CallOptions) => {
       const { timeoutMs = Number.POSITIVE_INFINITY } = left;
       if (timeoutMs >= ABANDONED_RENEWAL_MS) return api.leaseKeepAlive(request, left);
@@ -234,7 +234,7 @@ function limitedLogins(api: EtcdApi, clock: Clock): EtcdApi['authenticate'] {
       return result;
     };
     if (isKnown()) return logIn(options);
-    const outcome = deferred<Awaited<ReturnType<typeof logIn>>>();
+    const outcome = Promise.withResolvers<Awaited<ReturnType<typeof logIn>>>();
     const begin = async (left: CallOptions) => {
       // Services that start together wait only for the first of their logins.
       if (isKnown()) return void logIn(left).then(outcome.resolve, outcome.reject);

@@ -1,5 +1,5 @@
 import { lstatSync } from 'node:fs';
-import nodeModule from 'node:module';
+import { enableCompileCache } from 'node:module';
 import { homedir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
 
@@ -16,13 +16,10 @@ export function codeCache({ NODE_COMPILE_CACHE: named, ...env } = process.env): 
   return directory && join(directory, 'code');
 }
 
-/** Enables the compile cache, which speeds up the next start. Node 20 has no such cache. */
+/** Enables the compile cache, which speeds up the next start. */
 export function useCompileCache(): void {
-  const { enableCompileCache } = nodeModule as {
-    readonly enableCompileCache?: (directory: string) => unknown;
-  };
   const directory = codeCache();
-  if (directory !== undefined) enableCompileCache?.(directory);
+  if (directory !== undefined) enableCompileCache(directory);
 }
 
 function home(): string {

@@ -1,6 +1,6 @@
 /** Runs a member's process, for `muster-server` and `musterd` alike. */
 
-import nodeModule from 'node:module';
+import { flushCompileCache } from 'node:module';
 import { limitBufferPool } from '@muster/daemon/buffer-pool';
 import { failStart, Lifecycle } from '@muster/daemon/lifecycle';
 import { createLogger, type Logger } from '@muster/daemon/logger';
@@ -17,9 +17,6 @@ import { helpText } from './config/help.ts';
 import { discovered } from './config/srv-discovery.ts';
 import { versionText } from './config/version.ts';
 import type { JoinContext } from './container/auto-join.ts';
-
-/** Node 20 lacks this function. */
-const { flushCompileCache } = nodeModule as { readonly flushCompileCache?: () => void };
 
 type RunOptions = {
   /** The program's name in help and error messages. */
@@ -71,7 +68,7 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
     import('./compose/storage.ts'),
   ]);
   // Flush before serving: it blocks, and a process that is killed would not flush at exit.
-  flushCompileCache?.();
+  flushCompileCache();
   let leaving: number | undefined;
   const leave = (status: number): void => {
     leaving = status;

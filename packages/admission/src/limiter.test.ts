@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as settled } from 'node:timers/promises';
-import { deferred } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { type Limit, Limiter, limiterStats } from './limiter.ts';
 
@@ -79,7 +78,7 @@ test('a job that fails releases its permit', async () => {
 test('a waiter leaves at its deadline or when its client has gone, and takes no permit with it', async () => {
   const clock = new ManualClock();
   const limiter = new Limiter({ concurrency: 1 }, clock);
-  const first = deferred<string>();
+  const first = Promise.withResolvers<string>();
   void limiter.run(undefined, () => first.promise);
   const wait = (client: { connection: string; aborted?: boolean }, timeoutMs: number) =>
     limiter.run(client, async () => 'ran', { timeoutMs }).catch((error) => error.code);
@@ -104,7 +103,7 @@ test('a waiter leaves at its deadline or when its client has gone, and takes no 
 test('a job gets the time that is left, and does not begin for a client that has just gone', async () => {
   const clock = new ManualClock();
   const limiter = new Limiter({ concurrency: 1 }, clock);
-  const first = deferred<void>();
+  const first = Promise.withResolvers<void>();
   void limiter.run(undefined, () => first.promise);
   const leaving = { connection: 'b', aborted: false };
   const all = [{ connection: 'a' }, leaving].map((client) =>

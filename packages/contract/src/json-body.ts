@@ -7,8 +7,6 @@ import { tokenEnd, tokenStart, valueEnd } from './json/json-tokens.ts';
 /** For `parts`, see `measureJson`. */
 export type JsonBody = { readonly value: unknown; readonly parts: number };
 
-type Parse = (text: string) => unknown;
-
 /** Validating or serializing more deeply nested JSON could overflow the stack. */
 export const JSON_DEPTH_MAX = 256;
 
@@ -21,24 +19,24 @@ const PAST_BOUND = {
 const refuse = (detail: string) => new KvError('BAD_REQUEST', { detail });
 
 /** Makes each pass over the body in a step of its own. Throws BAD_REQUEST. */
-export function* parseJsonBody(bytes: Uint8Array, parse: Parse = JSON.parse): Steps<JsonBody> {
+export function* parseJsonBody(bytes: Uint8Array): Steps<JsonBody> {
   const { passed, parts, members } = measureJson(bytes, { depth: JSON_DEPTH_MAX, parts: JSON_PARTS_MAX });
   if (passed !== undefined) throw refuse(PAST_BOUND[passed]);
   yield;
   const text = utf8TextOrUndefined(bytes);
   if (text === undefined) throw refuse('the body is not valid UTF-8');
-  const value = parseText(text, parse);
+  const value = parseText(text);
   yield;
-  // Parsing keeps one of two members with the same name. It can confuse names with escapes, so those are always compared.
-  const hasAll = !text.includes('\\') && countMembers(value) === members;
+  // Parsing keeps one of two members with the same name.
+  const hasAll = countMembers(value) === members;
   const repeated = hasAll ? undefined : repeatedName(text);
   if (repeated !== undefined) throw refuse(`an object of the body has the member ${repeated} twice`);
   return { value, parts };
 }
 
-function parseText(text: string, parse: Parse): unknown {
+function parseText(text: string): unknown {
   try {
-    return parse(text);
+    return JSON.parse(text);
   } catch (error) {
     throw refuse(`the body is not JSON: ${error instanceof Error ? error.message : String(error)}`);
   }

@@ -1,5 +1,3 @@
-import { orElse } from '@muster/base';
-
 /** A name in DNS has 253 characters and perhaps a final dot. A port may follow. */
 const HOST_CHARS_MAX = 260;
 /** The time to convert an international name grows faster than its length. A longer one can be given in its ASCII form. */
@@ -7,13 +5,10 @@ const INTERNATIONAL_CHARS_MAX = 64;
 const AUTHORITY = /^[^:]*:[\s/\\]*([^/\\?#]*)/;
 const NOT_ASCII = /[^\0-\x7f]/;
 
-/**
- * Returns `undefined` if the text is no URL, or if its host is too long. It relies on the constructor alone: the
- * platform's separate check does not agree with it in every version of Node, and the early releases of Node 20 lack `URL.parse`.
- */
+/** Returns `undefined` if the text is no URL, or if its host is too long. */
 export function parseUrl(text: string): URL | undefined {
   if (hasLongHost(text)) return undefined;
-  return orElse(() => new URL(text), undefined);
+  return URL.parse(text) ?? undefined;
 }
 
 function hasLongHost(url: string): boolean {

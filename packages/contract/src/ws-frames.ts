@@ -341,7 +341,7 @@ export type ServerFrame =
         readonly configs?: number;
         /** The most names in the `fields` of an answer. A server that omits this does not know that member. */
         readonly fields?: number;
-        /** The most ids in a `renew` frame. A server that omits this does not know that frame. */
+        /** The most ids in a `renew` frame. It is absent on event streams, which carry no such frame. */
         readonly leases?: number;
         /** The time between two `report` frames. A server that omits this wants none. */
         reportMs?: number;

@@ -1,6 +1,5 @@
 /** Assembles a server: the registry, the HTTP API and the adapters, on an `EtcdApi`, which is a local member's or a remote cluster's. */
 
-import { setMaxListeners } from 'node:events';
 import { MemoryBudget, Refusals } from '@muster/admission';
 import { Configs, createConfigWorker } from '@muster/configs';
 import {
@@ -166,8 +165,6 @@ function openRegistry(runtime: Runtime, options: AssemblyOptions) {
 
   registry.events.record(isLeader ?? (() => gateways.isElected));
   const left = new AbortController();
-  // Every task in the background listens, and so does each change that is under way. Node 20 would warn at the eleventh.
-  setMaxListeners(0, left.signal);
   registry.rollouts.drive(isLeader ?? gateways.claim, left.signal);
   registry.routing.follow(left.signal);
   configs.follow(isLeader ?? gateways.claim, left.signal);

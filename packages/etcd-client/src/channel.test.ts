@@ -5,7 +5,6 @@ import { createSecureServer, createServer, type ServerHttp2Stream } from 'node:h
 import { type AddressInfo, isIP } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import type { TLSSocket } from 'node:tls';
-import { deferred } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { encodeFramed, METHODS } from '@muster/etcd';
 import { NodeClock } from '@muster/process';
@@ -109,7 +108,7 @@ test('a write that waits for its turn at a frozen member may go to another, and 
   const server = createServer();
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.after(() => server.close());
-  const [connected, turn] = [deferred<void>(), deferred<void>()];
+  const [connected, turn] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   const turns: CallLimiter = async (_method, _request, sending, send) => {
     if (sending.timeoutMs === 0) throw new KvError('DEADLINE');
     await turn.promise;

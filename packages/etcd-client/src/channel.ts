@@ -10,7 +10,7 @@ import {
   Metadata,
 } from '@grpc/grpc-js';
 import { getScheduler, whileWanted } from '@muster/admission';
-import { type Clock, deferred, type Steps, type Timer } from '@muster/base';
+import type { Clock, Steps, Timer } from '@muster/base';
 import {
   ANY_EPOCH,
   describeCleartext,
@@ -205,7 +205,7 @@ export class EndpointChannel {
 
   /** Counts a renewal on a shared stream as a waiting call, so that it too notices a frozen member and leaves it. */
   awaitRenewal<A>(answer: Promise<A>): Promise<A> {
-    const { promise, resolve, reject } = deferred<A>();
+    const { promise, resolve, reject } = Promise.withResolvers<A>();
     const open: OpenCall = { mayMove: true, needsLeader: true, isUnwanted: undefined, giveUp: reject };
     this.#add(open);
     answer.then((renewal) => {

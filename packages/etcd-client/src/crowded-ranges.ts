@@ -13,8 +13,7 @@ export function sparesCrowdedRange(clock: Clock): (watch: RemoteWatch) => boolea
     if (options?.caller === undefined || !rangeEnd?.length) return false;
     if (spared.size === 0) clock.schedule(CLIENT_LIMITS.crowdedRangesMs, () => spared.clear());
     const address = options.caller.address ?? '';
-    const ranges = spared.get(address) ?? new TextMap<true>();
-    spared.set(address, ranges);
+    const ranges = spared.getOrInsertComputed(address, () => new TextMap<true>());
     const range = `${key.length} ${binaryString(key)}${binaryString(rangeEnd)}`;
     if (ranges.size < CLIENT_LIMITS.crowdedRangesSpared) ranges.set(range, true);
     return ranges.has(range);

@@ -1,5 +1,5 @@
 import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
-import { type Clock, type Deferred, deferred, IntegerMap, type Timer } from '@muster/base';
+import { type Clock, IntegerMap, type Timer } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import { METHODS } from '@muster/etcd';
 import type { CallOptions, WithHeader } from '@muster/kv';
@@ -98,7 +98,7 @@ class KeepAliveStream {
   readonly #stream: Call;
   readonly #clock: Clock;
   readonly #onEnd: () => void;
-  readonly #pending = new IntegerMap<bigint, Deferred<Renewal>[]>();
+  readonly #pending = new IntegerMap<bigint, PromiseWithResolvers<Renewal>[]>();
   #size = 0;
   #ended = false;
   #idle: Timer | undefined;
@@ -123,7 +123,7 @@ class KeepAliveStream {
     }
     if (this.#idle) this.#clock.cancel(this.#idle);
     this.#idle = undefined;
-    const answer = deferred<Renewal>();
+    const answer = Promise.withResolvers<Renewal>();
     const queue = this.#pending.get(id);
     if (queue) queue.push(answer);
     else this.#pending.set(id, [answer]);
@@ -137,7 +137,11 @@ class KeepAliveStream {
   }
 
   /** An abandoned request stays in the queue, so that its response is not mistaken for that of a later request. */
-  #within(answer: Deferred<Renewal>, timeoutMs: number | undefined, signal: AbortSignal | undefined) {
+  #within(
+    answer: PromiseWithResolvers<Renewal>,
+    timeoutMs: number | undefined,
+    signal: AbortSignal | undefined,
+  ) {
     const late = () => answer.reject(deadlineExceeded());
     const abort = () => answer.reject(canceled());
     const timer = timeoutMs === undefined ? undefined : this.#clock.schedule(timeoutMs, late);

@@ -1,7 +1,7 @@
 /** Callers share the remote client's streams, so a request that ends a stream must fail alone. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { deferred, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { EtcdApi, WatchRequest } from '@muster/kv';
 import { startGrpc } from '../../etcd/test/grpc-harness.ts';
@@ -19,8 +19,8 @@ async function start(t: TestContext) {
 
 /** `outcome` is the type of the first response after `created`, or the reason for a cancellation. */
 function watch(api: EtcdApi, request: WatchRequest) {
-  const created = deferred<void>();
-  const outcome = deferred<string>();
+  const created = Promise.withResolvers<void>();
+  const outcome = Promise.withResolvers<string>();
   api.watch(request, (response) => {
     if (response.type === 'created') created.resolve();
     else outcome.resolve(response.type === 'canceled' ? response.reason : response.type);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
-import { deferred, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
 import type { RequestOp, TxnRequest } from '@muster/kv';
 import { chargedRoute } from './charged-route.ts';
 import { METHODS } from './rpc/methods.ts';
@@ -11,7 +11,7 @@ const txnOf = (success: RequestOp[]): TxnRequest => ({ compare: [], success, fai
 
 function waitingStore() {
   const budget = new MemoryBudget(16 * 1024 * 1024);
-  const answer = deferred<void>();
+  const answer = Promise.withResolvers<void>();
   const route = { type: 'unary', method: METHODS.txn, call: () => answer.promise } as const;
   const send = (txn: TxnRequest, length: number, address = 'a') =>
     chargedRoute(route, length, budget, { address, connection: {} }).call(txn, {});

@@ -6,7 +6,7 @@ import {
   type IncomingHttpHeaders,
 } from 'node:http2';
 import { MemoryBudget } from '@muster/admission';
-import { type Clock, deferred } from '@muster/base';
+import type { Clock } from '@muster/base';
 import { type Codec, encodeFramed, type GrpcObserver, type Method } from '@muster/etcd';
 import { ClientPort, ConnectionLimiter } from '@muster/http-server';
 import { type ConcurrencyApi, createConcurrency } from '@muster/kv';
@@ -109,7 +109,7 @@ export class RawCall {
       te: 'trailers',
       ...headers,
     });
-    const answered = deferred<Answer>();
+    const answered = Promise.withResolvers<Answer>();
     this.answer = answered.promise;
     this.answer.catch(() => {});
     let head: IncomingHttpHeaders = {};
@@ -148,7 +148,7 @@ export class RawCall {
         return codec.read(message);
       }
       if (this.stream.destroyed) throw new Error('the stream ended before a message');
-      const wanted = deferred<void>();
+      const wanted = Promise.withResolvers<void>();
       this.#wanted = () => wanted.resolve();
       await wanted.promise;
     }

@@ -5,7 +5,6 @@ import { connect } from 'node:http2';
 import { createConnection } from 'node:net';
 import { test } from 'node:test';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
-import { deferred } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { collectGarbage } from '../../../test/support/garbage.ts';
 import { ClientPort, ConnectionLimiter } from '../../http-server/src/index.ts';
@@ -24,7 +23,7 @@ class OverloadedClock extends ManualClock {
 test('a request that is abandoned while it waits for a time slice is not kept until then', async (t) => {
   const { gateway } = testGateway({ clock: new OverloadedClock() });
   const requests: WeakRef<IncomingMessage>[] = [];
-  const [arrived, closed] = [deferred<void>(), deferred<void>()];
+  const [arrived, closed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   const port = await ClientPort.open({
     urls: ['http://127.0.0.1:0'],
     http: {
@@ -60,7 +59,7 @@ for (const path of ['/v3/nothing', '/v3/watch', '/nothing']) {
   test(`a client that is refused at ${path} and leaves in the middle of its body is not kept`, async (t) => {
     const { gateway } = testGateway();
     const requests: WeakRef<IncomingMessage>[] = [];
-    const closed = deferred<void>();
+    const closed = Promise.withResolvers<void>();
     const port = await ClientPort.open({
       urls: ['http://127.0.0.1:0'],
       http: {

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
-import { deferred } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { WebSocket } from 'ws';
@@ -35,12 +34,12 @@ for (const [kind, open] of Object.entries(CLIENTS)) {
   test(`the first call of ${kind} learns that its client has gone`, async (t) => {
     const api = new StoreApi(new RealClock());
     const server = await startServer({ api });
-    const answer = deferred<never>();
+    const answer = Promise.withResolvers<never>();
     t.after(() => {
       answer.reject(new KvError('CANCELED'));
       return server.stop();
     });
-    const asked = deferred<CallOptions>();
+    const asked = Promise.withResolvers<CallOptions>();
     const wait = (options: CallOptions) => {
       asked.resolve(options);
       return answer.promise;

@@ -11,7 +11,7 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { MemoryBudget, type Priority } from '@muster/admission';
-import { assert, groupBy } from '@muster/base';
+import { assert } from '@muster/base';
 import { encodeFields, Http2Code, ServerConnection, type ServerStream, shutDown } from '@muster/http2';
 import { bind, bindAddress } from './connections/bind.ts';
 import type { ConnectionLimiter } from './connections/connection-limiter.ts';
@@ -217,9 +217,7 @@ export class ClientPort {
     });
     server.on('upgrade', (req, socket, head) => {
       connectionLimiter.of(req.socket)?.begin();
-      // Older versions of Node do not call `shouldUpgradeCallback`.
-      if (http === undefined || inputs.hasUnanswered(req.socket)) socket.destroy();
-      else http.upgrade(req, socket, inputs.behind(req.socket, head));
+      http?.upgrade(req, socket, inputs.behind(req.socket, head));
     });
     server.on('checkExpectation', (req) => refuseBadRequest(BAD_EXPECT, req.socket, req));
     server.on('clientError', (error, socket) => refuseBadRequest(error, socket));
@@ -371,7 +369,7 @@ const wantsTls = (url: string): boolean => url.startsWith('https:') || url.start
 
 /** URLs that name one address with both schemes are served by one port, as in etcd. */
 function groupByAddress(urls: readonly string[]): readonly (readonly string[])[] {
-  const groups = groupBy(urls, (url) => {
+  const groups = Map.groupBy(urls, (url) => {
     const address = bindAddress(url);
     // Port 0 binds a different port each time.
     return 'port' in address && address.port === 0 ? url : JSON.stringify(address);

@@ -92,8 +92,7 @@ export class FaultRun {
     for (const m of this.cluster.members) {
       const table = m.member?.machine.members() ?? [];
       if (!table.some(({ id, isLearner }) => id === m.id && !isLearner)) continue;
-      const follower = this.followers.get(m.id) ?? new Follower(this.cluster, this.prng);
-      this.followers.set(m.id, follower);
+      const follower = this.followers.getOrInsertComputed(m.id, () => new Follower(this.cluster, this.prng));
       follower.follow(m);
     }
   }

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deferred } from '@muster/base';
 import { localApi } from '../src/index.ts';
 import type { Member } from '../src/main-loop/member.ts';
 import { codeOf, login, withUsers } from './auth-harness.ts';
@@ -36,7 +35,7 @@ test('hashes and defragmentations that are queued are refused if their user has 
   const cluster = new SimCluster(1, 92);
   await withUsers(cluster);
   const leader = await cluster.elect();
-  const disk = deferred<void>();
+  const disk = Promise.withResolvers<void>();
   const { engine } = leader.disk;
   const view = engine.view.bind(engine);
   t.mock.method(
@@ -66,7 +65,7 @@ test('hashes and defragmentations that are queued are refused if their user has 
 test('no defragmentation is left waiting after the check of its permissions, because those that wait share one', async (t) => {
   const cluster = new SimCluster(1, 93);
   const leader = await cluster.elect();
-  const disk = deferred<void>();
+  const disk = Promise.withResolvers<void>();
   const maintenance = { async *backup() {}, defragment: t.mock.fn(() => disk.promise) };
   const api = localApi(leader.member as Member, {
     version: '3.6.5',

@@ -418,7 +418,7 @@ describe('the peer transport', () => {
       const info = await fetchClusterInfo(a.url, { clock: realClock, tls: undefined });
       assert.deepEqual(info, {
         clusterId: 7n,
-        versionMin: 1,
+        versionMin: 2,
         versionMax: 2,
         serverVersion: '0.1.0',
         members,

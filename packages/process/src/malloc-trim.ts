@@ -1,6 +1,6 @@
 /**
  * Gives memory that `malloc` has freed back to the system. Buffers, LMDB's pages and the compilers' work all come from there, and
- * glibc keeps whatever lies below a block that is still in use. Calling glibc takes Node 26.
+ * glibc keeps whatever lies below a block that is still in use.
  */
 import { type Clock, orElse } from '@muster/base';
 
@@ -18,10 +18,10 @@ const M_TRIM_THRESHOLD = -1;
 /** `malloc_trim` leaves the free end of each other thread's arena, which glibc would let grow to 64 MiB. */
 const FREE_END_BYTES_MAX = 1024 * 1024;
 
-/** Bounds the free ends of glibc's arenas, and returns its `malloc_trim`. Returns `undefined` with another C library or an earlier Node. */
+/** Bounds the free ends of glibc's arenas, and returns its `malloc_trim`. Returns `undefined` with another C library. */
 export function prepareMallocTrim(): (() => void) | undefined {
   if (process.platform !== 'linux') return undefined;
-  const glibc = orElse(() => loadFfi()?.dlopen(null, GLIBC_FUNCTIONS), undefined);
+  const glibc = orElse(() => loadFfi().dlopen(null, GLIBC_FUNCTIONS), undefined);
   if (glibc === undefined) return undefined;
 
   glibc.functions.mallopt(M_TRIM_THRESHOLD, FREE_END_BYTES_MAX);
@@ -29,7 +29,7 @@ export function prepareMallocTrim(): (() => void) | undefined {
 }
 
 /** Node would warn that the module is experimental, about which an operator can do nothing. */
-function loadFfi(): typeof import('node:ffi') | undefined {
+function loadFfi(): typeof import('node:ffi') {
   const { emitWarning } = process;
   process.emitWarning = () => {};
   try {

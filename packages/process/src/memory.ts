@@ -8,8 +8,6 @@ import { ActivityMeter } from './activity-meter.ts';
 import { paceTrims, prepareMallocTrim } from './malloc-trim.ts';
 
 const MIB = 2 ** 20;
-/** V8 prints an error for a flag that it does not know. */
-const NODE_MAJOR = Number.parseInt(process.versions.node, 10);
 
 /** How a process trades memory for CPU time. */
 type MemoryPolicy = {
@@ -73,7 +71,6 @@ const WORKER_SAMPLE_MS = 250;
 /** The flags of V8 that this module sets. Each is left alone if a flag of the operator matches its pattern. */
 const OVERRIDDEN_BY = {
   'semi-space-growth-factor': /semi-space/,
-  'scavenger-max-new-space-capacity-mb': /semi-space|new-space/,
   'heap-growing-percent': /heap-growing/,
   'allocation-site-pretenuring': /pretenuring/,
   'sparkplug-filter': /sparkplug/,
@@ -143,14 +140,10 @@ function limitMemoryOutsideHeap(): void {
   // undici parses HTTP in WebAssembly. Optimizing that parser takes 30 MB for a moment, much of which malloc keeps.
   setFlag('wasm-tier-up', false);
   setFlag('wasm-dynamic-tiering', false);
-
-  // Buffers lie outside the heap, and V8 collects them at a multiple of this size, which is 32 in Node 24. Node 26 lacks the flag.
-  if (NODE_MAJOR === 24) setFlag('scavenger-max-new-space-capacity-mb', 2);
 }
 
 function limitCompilers(): void {
   allowCompilers(false);
-  if (NODE_MAJOR < 24) return;
 
   // All functions of a call become hot at once, and malloc keeps the most memory that each compiling thread has ever needed.
   setFlag('concurrent-maglev-max-threads', 1);

@@ -101,11 +101,10 @@ export class Http1Exchange implements Exchange {
     if (this.#isHttp10) return;
     if (status === 100) return this.#response.writeContinue();
 
-    // Node 20 has no method for an informational response with arbitrary headers.
     this.#request.socket.write(formatHead(formatStatus(status), headers), 'latin1');
   }
 
-  #adaptHeadersToNode(status: number, { headers, parsedHeaders }: Head): (string | number)[] {
+  #adaptHeadersToNode(status: number, { headers, parsedHeaders }: Head): string[] {
     const { 'content-length': length, 'content-disposition': disposition, trailer } = parsedHeaders;
     let fields = headers;
 
@@ -118,11 +117,7 @@ export class Http1Exchange implements Exchange {
     if (length && disposition && !PRINTABLE_ASCII.test(disposition))
       fields = [...removeHeader(fields, 'content-length'), 'content-length', length];
 
-    // Node 20 compares the bytes written with this very value, so a string would fail `strictContentLength`.
-    return fields.map((item, i) => {
-      const isValue = i % 2 === 1;
-      return isValue && item === length ? Number(item) : item;
-    });
+    return fields;
   }
 
   write(chunk: Buffer): boolean {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { deferred, Prng } from '@muster/base';
+import { Prng } from '@muster/base';
 import { KvError, type ServiceEvent } from '@muster/contract';
 import type { RangeRequest } from '@muster/kv';
 import { RealClock } from '../../../test/support/real-clock.ts';
@@ -153,7 +153,7 @@ test('a selection reports each change, and the cache the newest state', async (t
   await registry.register(B, { zone: 'us' }, {});
   await registry.register(A, { zone: 'us' }, {});
   const events: ServiceEvent[] = [];
-  const ended = deferred<void>();
+  const ended = Promise.withResolvers<void>();
   const watch = registry.watch(
     query,
     (header.revision ?? 0) + 1,
@@ -173,7 +173,7 @@ test('a selection reports each change, and the cache the newest state', async (t
   );
 
   assert.equal((await registry.cache.read(ORDERS)).snapshot.states[0]?.instances.length, 2);
-  const shrunk = deferred<void>();
+  const shrunk = Promise.withResolvers<void>();
   registry.cache.subscribe(ORDERS, (state) => {
     if ('snapshot' in state && state.snapshot.states[0]?.instances.length === 1) shrunk.resolve();
   });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deferred, Prng } from '@muster/base';
+import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { type Answer, FakeTransport, settle } from '../test/fake-transport.ts';
 import { STREAM_LIMIT } from './browser/network-errors.ts';
@@ -11,7 +11,7 @@ import type { Connection } from './transport/connection.ts';
 import { TransportError } from './transport/transport.ts';
 
 const ENDPOINTS = ['http://a:1', 'http://b:1', 'http://c:1'];
-const silence = () => deferred<Answer>().promise;
+const silence = () => Promise.withResolvers<Answer>().promise;
 
 function setup(
   options: ConnectOptions = {},
@@ -274,7 +274,7 @@ test('an instance that drains while its registration is lost comes back as drain
   transport.respond = () => Promise.reject(new TransportError('refused', false));
   await pass(16_000);
   assert.equal(registration.state, 'lost');
-  const finished = deferred<void>();
+  const finished = Promise.withResolvers<void>();
   const drained = registration.drain(() => finished.promise);
   transport.respond = serve;
   await pass(3_000);

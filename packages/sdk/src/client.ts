@@ -1,4 +1,4 @@
-import { type Chance, type Clock, type Deferred, deferred, withDefaultHost } from '@muster/base';
+import { type Chance, type Clock, withDefaultHost } from '@muster/base';
 import { describeCleartext, isCleartext } from '@muster/contract';
 import { type AuthApi, createAuth } from './auth.ts';
 import type { LiveConfig } from './config/live-config.ts';
@@ -290,12 +290,12 @@ function createSlowCallWarnings(
 /** Watches reconnect by themselves. If that takes long, this logs the same warning as for a waiting call. */
 function warnOfDisconnects(connection: Connection, slowCalls: SlowCallWarnings): void {
   let wasOpen = false;
-  let lost: Deferred<void> | undefined;
+  let lost: PromiseWithResolvers<void> | undefined;
   connection.onStatus(({ state }) => {
     if (state === 'open') lost?.resolve();
     else if (state === 'connecting' || state === 'backoff') {
       if (!wasOpen || lost) return;
-      lost = deferred();
+      lost = Promise.withResolvers();
       slowCalls.track('the socket of watches and views', lost.promise);
       return;
     } else if (state !== 'draining') lost?.reject(closedError('the socket'));

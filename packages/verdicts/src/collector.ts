@@ -1,5 +1,4 @@
 /** Collects the calls to a candidate and to its control, in two ways: by caller and operation, and by their time. */
-import { groupBy } from '@muster/base';
 import {
   addCounters,
   addSides,
@@ -115,7 +114,7 @@ export class Collector {
 
   #joinOlderIntervals(): void {
     const older = this.#intervals.slice(0, INTERVALS_MAX / 2);
-    const pairs = groupBy([...older.entries()], ([at]) => at >> 1);
+    const pairs = Map.groupBy([...older.entries()], ([at]) => at >> 1);
     const joined = [...pairs.values()].map((pair) => joinIntervals(pair.map(([, interval]) => interval)));
     this.#intervals = [...joined, ...this.#intervals.slice(older.length)];
   }
@@ -128,7 +127,7 @@ function joinIntervals(intervals: readonly Interval[]): Interval {
 
 /** Adds up what several servers have collected. */
 export function mergeEvidence(parts: readonly Evidence[]): Evidence {
-  const bySecond = groupBy(
+  const bySecond = Map.groupBy(
     parts.flatMap(({ intervals }) => intervals),
     ({ second }) => second,
   );

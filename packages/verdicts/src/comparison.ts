@@ -1,5 +1,4 @@
 /** Compares like with like: one symptom in one group of calls. */
-import { groupBy } from '@muster/base';
 import { countAllCalls, countCalls, type Sample } from './collector.ts';
 import { addSides, type CallCounters, countFailures, type Side, type Sides, sum } from './counters.ts';
 import type { Table } from './statistics.ts';
@@ -47,7 +46,7 @@ function untimeIfNew(samples: readonly Sample[]): readonly Sample[] {
 function listGroups(samples: readonly Sample[]): Group[] {
   const operation = samples[0]?.operation;
   const whole = { samples, operation, hasAllCallers: true };
-  const byCaller = groupBy(samples, ({ user, caller }) => `${user}\n${caller}`);
+  const byCaller = Map.groupBy(samples, ({ user, caller }) => `${user}\n${caller}`);
   if (byCaller.size === 1) return [whole];
 
   return [...[...byCaller.values()].map((own) => ({ samples: own, operation, hasAllCallers: false })), whole];
@@ -78,7 +77,10 @@ export function tabulateFailures(samples: readonly Sample[], sums: Sums = addUpC
 
 function addUpCohorts(samples: readonly Sample[]): Sums {
   const visits = samples.filter(({ cohort }) => cohort !== undefined);
-  return { total: addUp(samples), cohorts: [...groupBy(visits, ({ cohort }) => cohort).values()].map(addUp) };
+  return {
+    total: addUp(samples),
+    cohorts: [...Map.groupBy(visits, ({ cohort }) => cohort).values()].map(addUp),
+  };
 }
 
 function countByCohort({ total, cohorts }: Sums, count: Symptom['count']): Sides<Cohorts> {

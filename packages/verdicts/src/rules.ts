@@ -1,5 +1,4 @@
 /** The rules by which a candidate's calls are evaluated. `npm run sim:verdicts -- --without NAME` shows what each buys. */
-import { groupBy } from '@muster/base';
 import { countCalls, type Evidence, type Interval, type Sample } from './collector.ts';
 import { type Comparison, tabulateFailures } from './comparison.ts';
 import { addSides, type CallCounters, computeFailureRate, type Side, sum } from './counters.ts';
@@ -155,7 +154,7 @@ export function failsOutright({ samples, intervals }: Evidence, past: readonly S
   const settledErrors = countErrors(addSides(omitNews(intervals)).candidate);
   if (countCalls(samples, 'control') >= FEW || settledErrors < FEW) return false;
 
-  return [...groupBy(samples, ({ operation }) => operation)].some(([operation, own]) => {
+  return [...Map.groupBy(samples, ({ operation }) => operation)].some(([operation, own]) => {
     const { candidate } = addSides(own);
     // A past that does not tell its operations apart may have had this one.
     const before = addSides(past.filter((old) => [operation, 'other'].includes(old.operation))).control;

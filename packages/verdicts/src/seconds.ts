@@ -1,5 +1,4 @@
 /** Looks at when the bad calls came. Each function returns the part of the candidate's bad calls that time does not explain. */
-import { groupBy } from '@muster/base';
 import type { Interval } from './collector.ts';
 import { sum } from './counters.ts';
 import { type Count, computeRate } from './statistics.ts';
@@ -24,7 +23,7 @@ export function isOngoing(intervals: readonly Interval[], symptom: Symptom): boo
 
 /** Each third must have had the symptom at least half as often as the whole. */
 function isSteady(counts: readonly Count[]): boolean {
-  const thirds = groupBy([...counts.entries()], ([at]) => Math.floor((3 * at) / counts.length));
+  const thirds = Map.groupBy([...counts.entries()], ([at]) => Math.floor((3 * at) / counts.length));
   const whole = addUp(counts);
   const parts = [...thirds.values()].map((third) => addUp(third.map(([, count]) => count)));
   return whole.bad > 0 && parts.every(({ bad, all }) => 2 * bad >= computeRate(whole) * all);

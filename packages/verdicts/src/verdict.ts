@@ -1,5 +1,4 @@
 /** Gives the verdict on a candidate's calls. */
-import { groupBy } from '@muster/base';
 import type { Evidence, Sample } from './collector.ts';
 import { type Comparison, compareAll } from './comparison.ts';
 import { addSides, type CallCounters, computeFailureRate, countFailures } from './counters.ts';
@@ -70,7 +69,7 @@ const isOutage = (calls: CallCounters): boolean =>
   countFailures(calls) >= FEW && computeFailureRate(calls) >= MUCH;
 
 function listOperations(samples: readonly Sample[]): Sample[][] {
-  const operations = [...groupBy(samples, ({ operation }) => operation).values()];
+  const operations = [...Map.groupBy(samples, ({ operation }) => operation).values()];
   return operations.filter((operation) => !RULES.some((rule) => rule.omits?.(operation)));
 }
 

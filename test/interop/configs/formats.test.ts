@@ -18,7 +18,7 @@ import {
   toLayer,
 } from '../../../packages/configs/test/promise.ts';
 import { awkwardObject, awkwardStrings } from '../../../packages/configs/test/values.ts';
-import { getFormatOfFile, parseAnyNames } from '../../../packages/contract/src/index.ts';
+import { getFormatOfFile } from '../../../packages/contract/src/index.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { fc } from '../../support/fast-check.ts';
 import { goProgram } from '../../support/go.ts';
@@ -40,7 +40,7 @@ function readWith(program: string, args: readonly string[], files: readonly stri
   });
   const values = output.trimEnd().split('\n');
   assert.equal(values.length, files.length);
-  return values.map((line) => parseAnyNames(line));
+  return values.map((line) => JSON.parse(line));
 }
 
 const readWithJava = (kind: string, files: readonly string[]) =>
@@ -70,7 +70,7 @@ test('Muster reads .properties as Java does', { skip: !java }, async () => {
       assert.ok(error instanceof ConfigMistake);
       return 'null';
     });
-    assert.deepEqual(parseAnyNames(json), expected[i], JSON.stringify(file));
+    assert.deepEqual(JSON.parse(json), expected[i], JSON.stringify(file));
   }
 });
 
@@ -79,7 +79,7 @@ test('Java reads the .properties that Muster writes', { skip: !java }, async () 
   const files = values.map((json) => writeConfig('properties', json));
   assert.deepEqual(
     readWithJava('properties', files),
-    values.map((json) => parseAnyNames(json)),
+    values.map((json) => JSON.parse(json)),
   );
 });
 
@@ -96,7 +96,7 @@ for (const [format, reader] of [
     ].join('\n');
     assert.deepEqual(
       readWith(python as string, ['-c', script], files),
-      values.map((json) => parseAnyNames(json)),
+      values.map((json) => JSON.parse(json)),
     );
   });
 }

@@ -9,7 +9,6 @@ import { createServer } from 'node:http';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, type TestContext, test } from 'node:test';
-import { deferred } from '@muster/base';
 import type { ObserverList } from '@muster/contract';
 import { connect } from '@muster/sdk';
 import { Child } from '../../support/child.ts';
@@ -185,7 +184,7 @@ stressTest('a rolling restart fails no call through Next.js', () =>
 );
 
 test('at SIGTERM, Next.js drains, finishes its requests and deregisters', async (t) => {
-  const [arrived, mayAnswer] = [deferred<void>(), deferred<string>()];
+  const [arrived, mayAnswer] = [Promise.withResolvers<void>(), Promise.withResolvers<string>()];
   await instance(t, 'orders', () => {
     arrived.resolve();
     return mayAnswer.promise;

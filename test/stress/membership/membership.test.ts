@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, before, test } from 'node:test';
-import { deferred, Prng } from '@muster/base';
+import { Prng } from '@muster/base';
 import { WATCH_PROTOCOL, WATCH_VERSION } from '@muster/contract';
 import { post, readAll } from '../../support/etcd-json.ts';
 import type { MusterMember } from '../../support/muster.ts';
@@ -80,7 +80,7 @@ async function replaceByLearner(): Promise<void> {
 /** Opens a watch socket. `goaway` resolves with the frame that sends it elsewhere. */
 async function socketAt({ clientUrl }: MusterMember) {
   const socket = new WebSocket(`${clientUrl.replace('http', 'ws')}/v1/watch`, WATCH_PROTOCOL);
-  const goaway = deferred<{ afterMs: number }>();
+  const goaway = Promise.withResolvers<{ afterMs: number }>();
   socket.onopen = () => socket.send(JSON.stringify({ t: 'hello', v: WATCH_VERSION }));
   await once(socket, 'message');
   socket.onmessage = ({ data }) => JSON.parse(data).t === 'goaway' && goaway.resolve(JSON.parse(data));

@@ -7,7 +7,6 @@ import { createServer } from 'node:http';
 import type { AddressInfo, LookupFunction } from 'node:net';
 import { after, before, type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { deferred } from '@muster/base';
 import { connect } from '@muster/sdk';
 import { serveV1, type TestServer } from '../../../packages/gateway/test/v1-harness.ts';
 import { Child } from '../../support/child.ts';
@@ -56,7 +55,7 @@ for (const [flaw, host] of [
 }
 
 test('a name that is slow to resolve holds up no registration, and is looked up once at a time', async (t) => {
-  const answer = deferred<boolean>();
+  const answer = Promise.withResolvers<boolean>();
   t.after(() => answer.resolve(false));
   let lookups = 0;
   serveNames(t, () => ++lookups > 0 && answer.promise);

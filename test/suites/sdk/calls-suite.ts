@@ -324,7 +324,6 @@ export function callsSuite(startCluster: StartCluster): void {
     const port = await listen(server as unknown as Server);
     await muster.services.register({ name: 'safe', url: `https://localhost:${port}/`, shutdown: false });
     await assert.rejects(muster.fetch('https://safe.muster/'), { message: 'fetch failed' });
-    if (!tls.setDefaultCACertificates) return t.skip('Node 20 cannot change its authorities');
     const usual = tls.getCACertificates('default');
     t.after(() => tls.setDefaultCACertificates(usual));
     tls.setDefaultCACertificates([...usual, readFileSync(authority.cert, 'utf8')]);

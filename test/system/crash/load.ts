@@ -1,5 +1,4 @@
 /** A writer that remembers what was acknowledged, over etcd's JSON. */
-import { deferred } from '@muster/base';
 import { putKey } from '../../support/etcd-json.ts';
 
 type Ack = { readonly key: string; readonly value: string; readonly revision: number };
@@ -24,7 +23,7 @@ export class Load {
   /** Resolves once `count` more writes are acknowledged. */
   async progress(count: number, timeoutMs = 30_000): Promise<void> {
     const goal = this.acks.length + count;
-    const reached = deferred<void>();
+    const reached = Promise.withResolvers<void>();
     const timer = setTimeout(
       () => reached.reject(new Error(`only ${this.acks.length} of ${goal} writes were acknowledged in time`)),
       timeoutMs,

@@ -4,7 +4,6 @@ import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { describe, type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
-import { deferred } from '@muster/base';
 import type { Diff, ServiceView } from '@muster/sdk';
 import { type Muster, startMuster } from '../../../apps/musterd/src/test-kit/index.ts';
 
@@ -227,7 +226,7 @@ describe('a stand-in', () => {
 
   test('stops when it expires and when the kit closes, even with a request in flight', async (t) => {
     const muster = await started(t);
-    const reached = deferred<void>();
+    const reached = Promise.withResolvers<void>();
     await muster.standIn('orders/o1', () => new Response());
     await muster.standIn('orders/o2', () => new Promise(() => reached.resolve()));
     const { instances } = await muster.client.services.discover('orders');

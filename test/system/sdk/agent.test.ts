@@ -386,8 +386,7 @@ describe('muster.agent', () => {
     assert.deepEqual(await portOf('https://127.0.0.9/'), ['127.0.0.9', '443']);
   });
 
-  test('is what the global agents use after install(), also past HTTP_PROXY', async (t) => {
-    if (process.version.startsWith('v20.')) return t.skip('Node 20 ignores HTTP_PROXY');
+  test('is what the global agents use after install(), also past HTTP_PROXY', async () => {
     await instance('global', 'a');
     const proxy = await listen(http.createServer(echo('proxy')));
     const source = `
@@ -425,8 +424,6 @@ describe('muster.agent', () => {
     const lookup: Options['lookup'] = (host, _options, done) =>
       done(Object.assign(new Error(`getaddrinfo ENOTFOUND ${host}`), { code: 'ENOTFOUND' }), '');
     for (const url of ['http://bypassed.muster/', 'https://bypassed.muster/']) {
-      // Node 20 does not announce sockets of TLS on its diagnostics channel.
-      if (url.startsWith('https:') && process.version.startsWith('v20.')) continue;
       await assert.rejects(call(url, { agent: false, lookup }), {
         code: 'ENOTFOUND',
         message: /muster\.agent/,

@@ -4,7 +4,6 @@ import { Agent, createServer, get, type IncomingMessage, type Server, type Serve
 import type { AddressInfo } from 'node:net';
 import os from 'node:os';
 import { after, before, test } from 'node:test';
-import { deferred } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { serveV1, type TestServer } from '../../../packages/gateway/test/v1-harness.ts';
 import { type Client, connect, MusterError, textCodec } from '../../../packages/sdk/src/node/index.ts';
@@ -269,7 +268,7 @@ test('a signal that outlives a drain or a leadership keeps nothing of them', asy
   await registration.drain({ signal, stop() {} });
   await muster.leader('brief', { signal }, () => {});
   assert.deepEqual(getEventListeners(signal, 'abort'), []);
-  // Node keeps a derived signal for as long as it has a listener, and Node 20 keeps a record of each in any case.
+  // Node keeps a derived signal for as long as it has a listener.
   assert.equal(derive.mock.calls.filter((call) => call.arguments[0].includes(signal)).length, 0);
 });
 
@@ -292,7 +291,7 @@ stressTest('more instances than a socket may watch are all restored, and leave r
 test('an instance that stays lost says so, even if its member still answers', async (t) => {
   const cutOff = await serveV1({ deps: { queryPeers: async () => [] } });
   t.after(() => cutOff.stop());
-  const warned = deferred<string>();
+  const warned = Promise.withResolvers<string>();
   t.mock.method(console, 'warn', (text: string) => text.includes('alone/a') && warned.resolve(text));
   await using client = connect({ endpoints: `127.0.0.1:${cutOff.port}` });
   await client.services.register({ name: 'alone', id: 'a', url: 'http://a', ttl: '2s', shutdown: false });

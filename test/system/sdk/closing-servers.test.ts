@@ -10,7 +10,6 @@ import net from 'node:net';
 import { text } from 'node:stream/consumers';
 import { after, before, describe, test } from 'node:test';
 import { credentials, Client as GrpcClient, type ServiceError, status } from '@grpc/grpc-js';
-import { deferred } from '@muster/base';
 import { WebSocket, WebSocketServer } from 'ws';
 import { serveV1, type TestServer } from '../../../packages/gateway/test/v1-harness.ts';
 import { type Client, connect, type ShutdownOptions } from '../../../packages/sdk/src/node/index.ts';
@@ -44,7 +43,7 @@ type Response = Pick<http.ServerResponse, 'setHeader' | 'end'> & {
 
 /** Never finishes by itself. `late` goes on with each response, as an application would that has noticed nothing. */
 function createApp(expected: number) {
-  const [arrived, responses] = [deferred<void>(), [] as (() => void)[]];
+  const [arrived, responses] = [Promise.withResolvers<void>(), [] as (() => void)[]];
   const handle = ({ url }: { url?: string | undefined }, response: Response) => {
     const isPoll = url === '/poll';
     if (!isPoll) {
@@ -122,7 +121,7 @@ describe('a closing server', { concurrency: true }, () => {
   });
 
   test('ends gRPC calls with UNAVAILABLE', async () => {
-    const [arrived, server] = [deferred<void>(), http2.createServer()];
+    const [arrived, server] = [Promise.withResolvers<void>(), http2.createServer()];
     server.on('stream', (stream: http2.ServerHttp2Stream, headers) => {
       if (headers[':path'] === '/a/silent') return arrived.resolve();
       stream.respond({ 'content-type': 'application/grpc' }, { waitForTrailers: true });

@@ -6,7 +6,6 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { deferred } from '@muster/base';
 import { freePorts } from '../../support/ports.ts';
 import { SERVER } from '../../support/programs.ts';
 import { stressTest, stressTimeLimit } from '../../support/stress.ts';
@@ -37,7 +36,7 @@ class Run {
   /** Resolves once the text has been logged; rejects when the process ends first. */
   async says(text: string): Promise<void> {
     if (this.stderr.includes(text)) return;
-    const { promise, resolve } = deferred<void>();
+    const { promise, resolve } = Promise.withResolvers<void>();
     this.#waiting.push({ text, resolve });
     const early = this.exited.then(() =>
       assert.ok(this.stderr.includes(text), `ended first: ${this.stderr}`),

@@ -19,7 +19,6 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { type Deferred, deferred } from '@muster/base';
 import { FAKETIME, PYTHON } from './sandbox.ts';
 
 const PLANTED = new URL('../planted/hooks.ts', import.meta.url).href;
@@ -125,7 +124,7 @@ export class Machine {
 
   /** Whether the member writes something like this within that time. */
   async writes(pattern: RegExp, timeoutMs: number): Promise<boolean> {
-    const found = deferred<boolean>();
+    const found = Promise.withResolvers<boolean>();
     const listener = (text: string) => pattern.test(text) && found.resolve(true);
     this.#listeners.add(listener);
     const timer = setTimeout(() => found.resolve(false), timeoutMs);
@@ -155,7 +154,7 @@ export class Machine {
   async start(timeoutMs = START_TIMEOUT_MS): Promise<string | undefined> {
     if (this.running) return undefined;
     const child = this.#spawn();
-    const ready = deferred<string | undefined>();
+    const ready = Promise.withResolvers<string | undefined>();
     const timer = setTimeout(() => ready.resolve('not ready in time'), timeoutMs);
     this.#follow(child, ready);
     return ready.promise.finally(() => clearTimeout(timer));
@@ -301,7 +300,7 @@ export class Machine {
     return child;
   }
 
-  #follow(child: ChildProcess, ready: Deferred<string | undefined>): void {
+  #follow(child: ChildProcess, ready: PromiseWithResolvers<string | undefined>): void {
     let told = false;
     child.stderr?.setEncoding('utf8').on('data', (text: string) => {
       this.#log.write(text);

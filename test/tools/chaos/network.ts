@@ -2,7 +2,6 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { type Deferred, deferred } from '@muster/base';
 import { PYTHON } from './sandbox.ts';
 
 const ROUTER = fileURLToPath(new URL('router.py', import.meta.url));
@@ -39,7 +38,7 @@ export class Network {
   /** The place of the clients: this process's own network. */
   readonly clients: number;
   readonly #router: ChildProcess;
-  readonly #waiting = new Map<number, Deferred<Answer>>();
+  readonly #waiting = new Map<number, PromiseWithResolvers<Answer>>();
   readonly #layers = new Set<Laid>();
   #id = 0;
 
@@ -158,7 +157,7 @@ export class Network {
 
   #ask(command: object): Promise<Answer> {
     const id = ++this.#id;
-    const answer = deferred<Answer>();
+    const answer = Promise.withResolvers<Answer>();
     this.#waiting.set(id, answer);
     this.#router.stdin?.write(`${JSON.stringify({ id, ...command })}\n`);
     return answer.promise;

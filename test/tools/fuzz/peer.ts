@@ -64,7 +64,7 @@ async function dial(prng: Prng, host: string, port: number, self: Identity): Pro
 
 function helloBytes(prng: Prng, self: Identity): Uint8Array {
   return encodeHello({
-    versionMin: prng.chance(0.9) ? 1 : prng.int(0, 100),
+    versionMin: prng.chance(0.9) ? PROTOCOL_VERSION : prng.int(0, 100),
     versionMax: prng.chance(0.9) ? PROTOCOL_VERSION : prng.int(0, 100),
     kind: prng.pick(['messages', 'snapshot']),
     clusterId: prng.chance(0.7) ? self.clusterId : prng.uint64(),

@@ -5,7 +5,6 @@ import { connect } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { finished } from 'node:stream/promises';
 import { setTimeout as delay } from 'node:timers/promises';
-import { deferred } from '@muster/base';
 import { WebSocket } from 'ws';
 
 /** A member shares its time among addresses, so the neighbour has another address than its victim. */
@@ -33,7 +32,7 @@ export class Neighbour {
   readonly #port: number;
   readonly #agent = new Agent({ keepAlive: true, maxFreeSockets: Number.POSITIVE_INFINITY });
   readonly #leaving = new AbortController();
-  readonly #served = deferred<void>();
+  readonly #served = Promise.withResolvers<void>();
   /** The last thing that went wrong, which explains a scenario that was never served. */
   trouble = 'no answer came';
 
@@ -122,7 +121,7 @@ export class Neighbour {
 
   /** Opens one stream with these watches, and resolves when it has had as many responses. */
   async watchMany(creates: readonly object[]): Promise<void> {
-    const created = deferred<void>();
+    const created = Promise.withResolvers<void>();
     let responses = 0;
     const socket = await this.stream('/v3/watch', () => ++responses === creates.length && created.resolve());
     for (const create of creates) socket.send(JSON.stringify({ create_request: create }));

@@ -1,4 +1,3 @@
-import { deferred } from '@muster/base';
 import type { CallOptions, EtcdApi, WatchHandle, WatchRequest, WatchResponse } from '@muster/kv';
 
 /** The most messages buffered for a slow consumer before the watch is paused. */
@@ -13,7 +12,7 @@ export async function* watchMessages(
   started?: (handle: WatchHandle) => void,
 ): AsyncGenerator<WatchResponse> {
   const queue: WatchResponse[] = [];
-  let arrival = deferred<void>();
+  let arrival = Promise.withResolvers<void>();
   const arrived = () => arrival.resolve();
   const sink = (response: WatchResponse) => {
     queue.push(response);
@@ -32,7 +31,7 @@ export async function* watchMessages(
         if (next.type === 'canceled') return;
       } else {
         handle.resume();
-        arrival = deferred();
+        arrival = Promise.withResolvers();
         await arrival.promise;
       }
     }

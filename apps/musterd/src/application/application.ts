@@ -1,5 +1,5 @@
 import { basename, dirname, join, resolve } from 'node:path';
-import { deferred, sleep } from '@muster/base';
+import { sleep } from '@muster/base';
 import { Failure } from '@muster/cli/command-line';
 import { DEFAULT_NAMESPACE } from '@muster/contract';
 import { configs, send } from '@muster/sdk/admin';
@@ -71,7 +71,7 @@ export class Application {
   readonly #output: Output;
   /** The keys of the services that run under `musterd exec`. */
   readonly #handedOver = new Set<string>();
-  readonly #stopped = deferred<void>();
+  readonly #stopped = Promise.withResolvers<void>();
 
   /** `keys` are the only services of the file that this application may run. An empty list allows all. `origins` may use its proxy. */
   constructor(source: Source, keys: readonly string[], output: Output, origins: readonly string[] = []) {

@@ -49,8 +49,7 @@ export class Output {
   }
 
   findLog(key: string): ServiceLog {
-    const log = this.#logs.get(key) ?? new ServiceLog();
-    this.#logs.set(key, log);
+    const log = this.#logs.getOrInsertComputed(key, () => new ServiceLog());
     return log;
   }
 

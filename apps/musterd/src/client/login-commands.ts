@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { deferred, orElse, printableLines } from '@muster/base';
+import { orElse, printableLines } from '@muster/base';
 import {
   bool,
   duration,
@@ -125,7 +125,7 @@ async function receiveSignIn(issuer: Issuer, flags: LoginFlags, keep: (signIn: S
     throw new Failure(`${error.message}: choose another --port`);
   });
   const redirectUri = `http://127.0.0.1:${(server.address() as AddressInfo).port}/callback`;
-  const done = deferred<void>();
+  const done = Promise.withResolvers<void>();
   const late = `no sign-in came back in time. If the issuer has refused the redirect URI, register ${redirectUri} there and give its --port`;
   const timer = setTimeout(() => done.reject(new Failure(late)), Math.min(flags.timeout.ms, 2 ** 31 - 1));
   done.promise.catch(() => {});

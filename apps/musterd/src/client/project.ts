@@ -110,7 +110,7 @@ export function writeJson(path: string, value: unknown): void {
 }
 
 function listPorts({ urls }: Note): readonly string[] {
-  return urls.filter((url) => URL.canParse(url)).map((url) => new URL(url).port);
+  return urls.flatMap((url) => URL.parse(url)?.port ?? []);
 }
 
 /** Describes, for a message, who is using this client port or the peer port after it. */

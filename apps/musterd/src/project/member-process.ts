@@ -1,6 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { deferred } from '@muster/base';
 import type { MemberPlan } from './cluster-plan.ts';
 
 const CHILD = fileURLToPath(new URL('./member.child.ts', import.meta.url));
@@ -12,8 +11,8 @@ export class Member {
   readonly plan: MemberPlan;
   readonly #env: NodeJS.ProcessEnv;
   readonly #say: (text: string) => void;
-  readonly #serving = deferred<boolean>();
-  readonly #over = deferred<number>();
+  readonly #serving = Promise.withResolvers<boolean>();
+  readonly #over = Promise.withResolvers<number>();
   /** Resolves with true once the member is serving, or with false if it exits first. */
   readonly serving = this.#serving.promise;
   /** Its exit status, once it has ended for good. */

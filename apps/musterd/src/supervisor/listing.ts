@@ -1,6 +1,5 @@
 /** The supervisor's `Listing` on the SDK. An instance has one entry, with one id, from before its start until after its end. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { deferred } from '@muster/base';
 import { CUT_REASON } from '@muster/calls/finish';
 import { type InstancePut, parseSeconds } from '@muster/contract';
 import type { Lease, Registration } from '@muster/sdk';
@@ -75,7 +74,7 @@ class OwnListing implements Listing {
     if (!registration) return;
     if (refusesCalls) registration.change({ status: 'draining', weight: 0 }).catch(() => {});
 
-    const drained = deferred<void>();
+    const drained = Promise.withResolvers<void>();
     const left = registration.drain({
       waitForObservers: timeoutMs > 0,
       timeout: `${timeoutMs}ms`,

@@ -1,5 +1,5 @@
 import type { ChildProcess, SpawnOptions, StdioOptions } from 'node:child_process';
-import { deferred, orElse } from '@muster/base';
+import { orElse } from '@muster/base';
 import { areForeign, isDefunct } from '@muster/cli/process-tree';
 import { WatchedProgram } from '@muster/cli/watchdog';
 import {
@@ -25,7 +25,7 @@ export type Streams = {
 
 /** A program and its children in their own process group, which the terminal's Ctrl-C does not reach. */
 export class ProcessGroup implements Program {
-  readonly #exit = deferred<Ending>();
+  readonly #exit = Promise.withResolvers<Ending>();
   readonly exited = this.#exit.promise;
   readonly #process: ChildProcess | undefined;
   readonly #streams: Streams;

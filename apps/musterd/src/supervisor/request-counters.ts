@@ -46,8 +46,7 @@ class Page {
 
   constructor(text: string) {
     for (const [line, name = ''] of text.matchAll(/^([\w:]+)[{ ].*/gm)) {
-      const lines = this.#lines.get(name) ?? [];
-      this.#lines.set(name, lines);
+      const lines = this.#lines.getOrInsert(name, []);
       lines.push(line);
     }
   }
@@ -82,8 +81,7 @@ export function readCounters(text: string, probePaths: readonly string[]): Count
   const isBusiness = ({ labels }: Sample): boolean => !isProbe(labels, paths);
   for (const { labels, value } of family.samples.filter(isBusiness)) {
     const operation = nameOperation(labels);
-    const answers = served.get(operation) ?? { statuses: {}, buckets: {} };
-    served.set(operation, answers);
+    const answers = served.getOrInsertComputed(operation, () => ({ statuses: {}, buckets: {} }));
     addTo(answers.statuses, findStatus(labels) as string, value);
   }
 

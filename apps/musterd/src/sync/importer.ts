@@ -2,7 +2,7 @@
  * Makes the local copies of an origin's instances equal to what its source has. Each write compares the keys that it rests on and
  * the importer's place in the election, so it overwrites no operator's change, and a deposed importer changes nothing.
  */
-import { abridged, addRecent, deferred, onAbort, orElse, sleep, waitAtMost } from '@muster/base';
+import { abridged, addRecent, onAbort, orElse, sleep, waitAtMost } from '@muster/base';
 import { leaseInKey, type Origin } from '@muster/contract';
 import { type ChangeBatch, type Client, type Lock, MusterError, type RawValue, rawCodec } from '@muster/sdk';
 import { nodeClock, parseCursor } from '@muster/sdk/subscription';
@@ -79,9 +79,9 @@ class Importer implements Sink {
   #isFull = false;
   #position = { epoch: '', rev: 0 };
   #writesMax = TXN.writes;
-  #work = deferred<void>();
-  #news = deferred<true>();
-  #nextPass = deferred<void>();
+  #work = Promise.withResolvers<void>();
+  #news = Promise.withResolvers<true>();
+  #nextPass = Promise.withResolvers<void>();
 
   constructor(options: ImporterOptions, lease: string | undefined, last: Status | undefined) {
     this.#options = options;
@@ -190,7 +190,7 @@ class Importer implements Sink {
     if (!this.#isStatusWritten && !this.#isFull) this.#work.resolve();
     this.#position = parseCursor(cursor);
     this.#news.resolve(true);
-    this.#news = deferred();
+    this.#news = Promise.withResolvers();
   }
 
   /** Writes in passes, each of which covers all changes so far. With a lease, it ends only by rejecting. */
@@ -205,8 +205,8 @@ class Importer implements Sink {
       const pass = this.#nextPass;
       const status = this.#describe();
       this.#dirty = new Set();
-      this.#work = deferred();
-      this.#nextPass = deferred();
+      this.#work = Promise.withResolvers();
+      this.#nextPass = Promise.withResolvers();
       // Callers must have the new instances before they lose the old ones.
       const rank = (key: string) => Number(this.#wanted.get(key)?.status !== 'up');
       keys.sort((a, b) => rank(a) - rank(b));

@@ -1,4 +1,3 @@
-import { deferred } from '@muster/base';
 import type { Member } from '@muster/member';
 
 /** The timeout of one attempt. */
@@ -7,7 +6,7 @@ const PAUSE_MS = 20;
 
 /** Resolves once this member is in contact with a leader and can serve a linearizable read. */
 export function untilServing(member: Member, isStopping: () => boolean): Promise<void> {
-  const done = deferred<void>();
+  const done = Promise.withResolvers<void>();
   const attempt = (): void => {
     if (isStopping()) return done.reject(new Error('stopped before the member could serve'));
     member.reads.wait(ATTEMPT_MS, (error) => {

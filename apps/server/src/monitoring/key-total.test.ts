@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deferred } from '@muster/base';
 import type { EtcdApi } from '@muster/kv';
 import { NodeClock } from '@muster/process';
 import { createKeyCounter } from './key-total.ts';
@@ -9,7 +8,7 @@ const header = { clusterId: 1n, memberId: 1n, revision: 1, raftTerm: 1 };
 const counted = (count: number) => ({ header, revision: 1, kvs: [], more: false, count });
 
 test('no scrape waits for a long count, and all that come meanwhile share it', async () => {
-  const first = deferred<number>();
+  const first = Promise.withResolvers<number>();
   let asked = 0;
   const range: EtcdApi['range'] = async () => counted(++asked === 1 ? await first.promise : 7);
   const total = createKeyCounter({ range }, new NodeClock());

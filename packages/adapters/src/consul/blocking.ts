@@ -1,6 +1,6 @@
 /** Holds blocking queries until their answer changes. Those with the same question share one watch and its reads. */
 import { type ClientId, getScheduler, type Release } from '@muster/admission';
-import { deferred, type Timer } from '@muster/base';
+import type { Timer } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Subscription } from '@muster/registry';
 import { findSpellings } from '../shared/any-case.ts';
@@ -78,9 +78,11 @@ export class BlockingQueries {
     const { clock, prng, longPolls, registry } = this.#context;
     const { ns, service, view, credentials } = question;
     const key = JSON.stringify([ns, service, view.key, credentials, question.calls]);
-    const watch = this.#watches.get(key) ?? new Watch(this.#context, this.#answers, question);
-    this.#watches.set(key, watch);
-    const woken = deferred<Answer | KvError | undefined>();
+    const watch = this.#watches.getOrInsertComputed(
+      key,
+      () => new Watch(this.#context, this.#answers, question),
+    );
+    const woken = Promise.withResolvers<Answer | KvError | undefined>();
     const waiter = { checksum: body.checksum, wake: woken.resolve };
     const end = (): void => woken.resolve(undefined);
     const timer = clock.schedule(question.waitMs * (1 + JITTER * prng.float()), end);

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
-import { deferred, Prng, utf8 } from '@muster/base';
+import { Prng, utf8 } from '@muster/base';
 import { ConnectionLimiter } from '@muster/http-server';
 import { Registry } from '@muster/registry';
 import { instanceKey } from '@muster/services';
@@ -40,7 +40,7 @@ async function setup(
   const dial = () => sockets[sockets.push(connect(port, '127.0.0.1').on('error', () => {})) - 1] as Socket;
   /** Holds back all reads of the store until the result is called. */
   const holdReads = () => {
-    const held = deferred<void>();
+    const held = Promise.withResolvers<void>();
     const range = api.range.bind(api);
     t.mock.method(api, 'range', (request: Parameters<typeof range>[0]) =>
       held.promise.then(() => range(request)),

@@ -130,7 +130,7 @@ test('a service has A, AAAA and SRV records, and each instance has a target of i
   assert.deepEqual(additionals.map(textOf), ['10.0.0.1', '10.0.0.1', 'fd00::1:2']);
   for (const [i, { ttl, data }] of (answers as SrvAnswer[]).entries())
     assert.deepEqual([ttl, data.target], [0, additionals[i]?.name]);
-  // Node 24.21.0 fails with EBADRESP if a target is compressed.
+  // RFC 2782 forbids compressing a target, and some resolvers refuse it.
   assert.ok(bytes.includes('\x00\x50\x0b10-0-0-1-80\x04addr\x06muster\x00'));
 });
 

@@ -1,5 +1,4 @@
 /** DNS and Consul ignore the case of names, and Muster does not. */
-import { groupBy } from '@muster/base';
 import type { KnownService, ServiceCache, ServiceQuery, Snapshot } from '@muster/registry';
 
 /** A service whose name is new and not in lowercase is found after this time at most. */
@@ -27,7 +26,7 @@ export function groupSpellings(snapshot: Snapshot, fold = toLowerCase): Map<stri
   if (others === undefined) {
     const names = snapshot.services.entries.map(({ value }) => value.name);
     const changed = names.filter((name) => name !== fold(name));
-    others = groupBy(changed, fold);
+    others = Map.groupBy(changed, fold);
     spellings.set(snapshot, (spellings.get(snapshot) ?? new Map()).set(fold, others));
   }
   return others;

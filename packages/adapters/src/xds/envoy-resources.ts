@@ -1,7 +1,7 @@
 /** Encodes what makes Envoy a proxy for `http://orders.muster/`: one listener, its routes, and a cluster for each service. */
 
 import { isIP } from 'node:net';
-import { abridged, groupBy } from '@muster/base';
+import { abridged } from '@muster/base';
 import { invalidArgument } from '@muster/etcd';
 import type { Snapshot } from '@muster/registry';
 import {
@@ -68,7 +68,7 @@ export function encodeProxyRoutes(branches: readonly (Branch & { readonly servic
   // The domain `*` would also expose the bootstrap's own cluster.
   const virtualHosts = [{ name: PROXY_NAME, domains: ['*.muster'], routes: others }];
   // Envoy ignores the case of domains, and rejects one that is repeated.
-  for (const [domain, own] of groupBy(branches, ({ service }) => toClusterName(service).toLowerCase())) {
+  for (const [domain, own] of Map.groupBy(branches, ({ service }) => toClusterName(service).toLowerCase())) {
     const routes = own.flatMap(({ service, label, match, affinity }) => {
       const host = { name: ':authority', stringMatch: { exact: toClusterName(service) } };
       const destination = { cluster: toClusterName(label + service), hashPolicy: toHashPolicy(affinity) };

@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { create, type DescMessage, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
-import { groupBy, type Steps } from '@muster/base';
+import type { Steps } from '@muster/base';
 import { hostAndPort, type Instance } from '@muster/contract';
 import { encodeFramed, type GrpcStatus } from '@muster/etcd';
 import type { Snapshot } from '@muster/registry';
@@ -200,7 +200,7 @@ function* encodePriority(name: string, priority: number, merged: Map<string, Enc
   const total = [...merged.values()].reduce((sum, { weight }) => sum + weight, 0);
   const heaviest = [...merged.values()].reduce((most, { weight }) => Math.max(most, weight), 0);
   const endpoints: Uint8Array[] = [];
-  for (const [locality, group] of groupBy(merged.values(), nameLocality)) {
+  for (const [locality, group] of Map.groupBy(merged.values(), nameLocality)) {
     yield;
     const { weight, locality: shared } = group[0] as Encoded;
     const value = toWholeWeight(
@@ -225,7 +225,7 @@ function* encodePriority(name: string, priority: number, merged: Map<string, Enc
  * not depend on the shares, because gRPC connects anew to the endpoints of one that is renamed.
  */
 function* applyShares(route: CompiledRoute, endpoints: readonly Encoded[]): Steps<Encoded[] | undefined> {
-  const byInstance = groupBy(endpoints, ({ instance }) => instance);
+  const byInstance = Map.groupBy(endpoints, ({ instance }) => instance);
   const weigh = (instance: Instance) =>
     byInstance.get(instance)?.reduce((sum, { weight }) => sum + weight, 0) ?? 0;
   const shares = computeShares(route, [...byInstance.keys()], weigh);

@@ -254,8 +254,10 @@ export class AdsSession implements StreamSession<Uint8Array> {
     const token = this.#token;
     const { source } = this.#stream.options;
     const key = this.#toKey(name);
-    const target = targets.get(key) ?? new Target(this.#host, name, token ? { token } : user);
-    targets.set(key, target);
+    const target = targets.getOrInsertComputed(
+      key,
+      () => new Target(this.#host, name, token ? { token } : user),
+    );
     target.listeners.add(this.#onVersion);
     const watch = { target };
     this.#watches.set(name, watch);

@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
-import { deferred } from '@muster/base';
 import { createFixedSource } from '@muster/services/testing';
 import { type CallOptions, REPLAY_BYTES_MAX, readHeader, ServicePool } from '../index.ts';
 
@@ -13,7 +12,7 @@ test('a call fails if its body outgrows the recording while it waits for a retry
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const orders = new ServicePool('orders', createFixedSource('orders', [{ url }, { url: `${url}/other` }]));
   t.after(() => orders.close().then(() => server.close()));
-  const failed = deferred<void>();
+  const failed = Promise.withResolvers<void>();
   const record = orders.record.bind(orders);
   orders.record = (...outcome) => {
     record(...outcome);
@@ -35,7 +34,7 @@ test("a proxy's Host is not sent to an instance with TLS at a domain", async () 
     ['http://api.example.com', 'orders.muster'],
     ['https://10.0.0.1', 'orders.muster'],
   ] as const) {
-    const sent = deferred<unknown>();
+    const sent = Promise.withResolvers<unknown>();
     const dispatch = ({ headers }: CallOptions) => {
       sent.resolve(readHeader(headers as string[], 'host'));
       return true;

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deferred } from '@muster/base';
 import { REPLAY_BYTES_MAX, ReplayableBody } from './replayable-body.ts';
 
 const LARGE = REPLAY_BYTES_MAX + 1;
@@ -22,7 +21,7 @@ async function readSizes(body: unknown): Promise<number[]> {
 }
 
 test('a retry sends the whole body, even if the body outgrows the recording while the retry connects', async () => {
-  const late = deferred<number>();
+  const late = Promise.withResolvers<number>();
   const body = createBody(1, late.promise, 3);
   const first = getReader(body.forAttempt());
   await first.next();

@@ -1,5 +1,4 @@
 /** Says which instances a trial should take, and with which others they are compared. */
-import { groupBy } from '@muster/base';
 import type { Instance, TrafficRow } from '@muster/contract';
 import type { Question } from '@muster/registry/evidence';
 import { computeSlowStart, isServing } from '@muster/services';
@@ -29,7 +28,7 @@ export function rankInstances(
 ): string[] {
   const byId = new Map(instances.map((instance) => [instance.id, instance]));
   const rows = new Map(traffic.map((row) => [row.instance, row]));
-  const versions = groupBy(instances.filter(isServing), getVersion);
+  const versions = Map.groupBy(instances.filter(isServing), getVersion);
   const called = traffic.filter(({ instance, calls }) => instance && calls > 0);
   const meanCalls = sum(called, ({ calls }) => calls) / (called.length || 1);
   const usualErrorRate = findMedian(called.map(({ errors, calls }) => errors / calls));

@@ -1,5 +1,4 @@
 /** A trial has tried a value only if its instances got calls while the service did. */
-import { groupBy } from '@muster/base';
 import { classifyStatus } from '@muster/contract';
 import type { Source } from '@muster/registry/evidence';
 import { addSides, MOST, MUCH, type Sides, sum } from '@muster/verdicts';
@@ -39,7 +38,7 @@ function countSuccesses({ totals, evidence: { intervals } }: Source): Sides<numb
 
 /** Counts the operations of which the instances have had no call, if those are most of the others' calls. A standby gets only its load balancer's checks. */
 function countMissedBusiness({ evidence: { samples } }: Source): Sides<number> | undefined {
-  const operations = [...groupBy(samples, ({ operation }) => operation).values()].map(addSides);
+  const operations = [...Map.groupBy(samples, ({ operation }) => operation).values()].map(addSides);
   const missed = sum(operations, ({ candidate, control }) => (candidate.calls === 0 ? control.calls : 0));
   const all = sum(operations, ({ control }) => control.calls);
   return missed > MOST * all ? { candidate: 0, control: missed } : undefined;

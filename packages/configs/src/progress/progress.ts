@@ -96,8 +96,10 @@ const trialReaders = new WeakMap<Progress, ReadonlySet<string>>();
 
 /** Returns whether the record names a reader for the trial, which may be over. */
 export function isNamed(progress: Progress, readerId: string): boolean {
-  const named = trialReaders.get(progress) ?? new Set(progress.trial.flatMap(({ readers }) => readers));
-  trialReaders.set(progress, named);
+  const named = trialReaders.getOrInsertComputed(
+    progress,
+    () => new Set(progress.trial.flatMap(({ readers }) => readers)),
+  );
   return named.size > 0 && named.has(hashReader(readerId));
 }
 
@@ -105,8 +107,7 @@ const passedOverReaders = new WeakMap<Progress, ReadonlySet<string>>();
 
 /** Returns whether a reader was taken off the trial, which does not choose it again. */
 export function isPassedOver(progress: Progress, readerId: string): boolean {
-  const hashes = passedOverReaders.get(progress) ?? new Set(progress.passedOver);
-  passedOverReaders.set(progress, hashes);
+  const hashes = passedOverReaders.getOrInsertComputed(progress, () => new Set(progress.passedOver));
   return hashes.size > 0 && hashes.has(hashReader(readerId));
 }
 

@@ -31,8 +31,10 @@ export function groupReaders(
     const answers = [current, proposed, ignored, reason, JSON.stringify(fields), lastReason, isUncounted];
     const key = [presence, subscription.wasCutOff, trial, state.used?.text, ...answers].join('\n');
 
-    const group = groups.get(key) ?? [describeStanding(subscription, assessment, presence), []];
-    groups.set(key, group);
+    const group = groups.getOrInsertComputed(key, () => [
+      describeStanding(subscription, assessment, presence),
+      [],
+    ]);
     group[1].push([reader.id, reader.instances, reader.address ?? '', reader.login ?? '']);
   }
   return [...groups.values()];

@@ -2,7 +2,7 @@
  * Keeps a subscription's permissions under the store's review. A guard is a watch with the client's login that asks for no events.
  * The store ends it as it ends any watch: when the permission or the login is revoked, a scoped token expires, or the member is cut off.
  */
-import { type Deferred, deferred, toSpan, utf8 } from '@muster/base';
+import { toSpan, utf8 } from '@muster/base';
 import { formatEpoch, type KvError } from '@muster/contract';
 import type { CallOptions, WatchHandle, WatchResponse } from '@muster/kv';
 import { type StoreContext, toCancelError } from '@muster/store-access';
@@ -15,7 +15,7 @@ type Guard = {
   readonly id: string;
   readonly holders: Set<Holder>;
   /** Resolves with the reason if the store refuses the watch. */
-  readonly refusal: Deferred<KvError | undefined>;
+  readonly refusal: PromiseWithResolvers<KvError | undefined>;
   handle?: WatchHandle;
   /** The store's epoch. It is absent until the watch has begun. */
   epoch?: string;
@@ -49,7 +49,7 @@ export class Guards {
   }
 
   #open(id: string, scope: string, call: CallOptions): Guard {
-    const guard: Guard = { id, holders: new Set(), refusal: deferred() };
+    const guard: Guard = { id, holders: new Set(), refusal: Promise.withResolvers() };
     this.#guards.set(id, guard);
 
     const span = isPrefix(scope) ? toSpan(scope) : { key: utf8(scope) };

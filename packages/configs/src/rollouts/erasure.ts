@@ -2,7 +2,7 @@
  * Deletes a layer while the store is full. The alarm NOSPACE refuses every put, so no version can record the deletion and no reader
  * can be asked. The layer's keys are deleted instead, as if it had never existed.
  */
-import { deferred, waitAtMost } from '@muster/base';
+import { waitAtMost } from '@muster/base';
 import { type ConfigRollout, ifModRevision, KvError, NO_SPACE_REMEDY } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { endProgress } from '../progress/plan.ts';
@@ -96,7 +96,7 @@ export class Erasure {
     ];
 
     // A deletion cannot put the marker, so `table.sync` would not wait for it.
-    const arrived = deferred<void>();
+    const arrived = Promise.withResolvers<void>();
     const unsubscribe = table.subscribe([toLayerKey(head)], () => table.getHead(head) ?? arrived.resolve());
     try {
       await this.#send([{ ops }], markerRevision);

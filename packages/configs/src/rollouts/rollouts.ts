@@ -1,6 +1,6 @@
 /** Runs the changes of configurations. The elected server drives them, and every server can describe them and wait for them. */
 import type { ClientId } from '@muster/admission';
-import { deferred, onAbort, sleep, waitAtMost } from '@muster/base';
+import { onAbort, sleep, waitAtMost } from '@muster/base';
 import { type ConfigRollout, KvError } from '@muster/contract';
 import { endProgress } from '../progress/plan.ts';
 import { isOpen, type Progress } from '../progress/progress.ts';
@@ -174,7 +174,7 @@ export class Rollouts {
   async #sleep(seen: Change, ms: number, signal?: AbortSignal): Promise<void> {
     if (hasMoved(this.#host.table, seen)) return;
 
-    const woken = deferred<void>();
+    const woken = Promise.withResolvers<void>();
     const sleeper = { seen, wake: () => woken.resolve() };
     const stopListening = onAbort(signal, sleeper.wake);
     this.#sleepers.add(sleeper);

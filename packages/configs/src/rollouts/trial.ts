@@ -47,8 +47,7 @@ export function listCohorts(progress: Progress, readers: readonly ReaderFacts[])
 
     for (const { name, instance } of listPlaces(reader)) {
       const key = toGroupKey(name);
-      const cohort = cohorts.get(key) ?? { name, instances: new Map() };
-      cohorts.set(key, cohort);
+      const cohort = cohorts.getOrInsertComputed(key, () => ({ name, instances: new Map() }));
 
       const others = cohort.instances.get(instance);
       if (others) others.push(reader);

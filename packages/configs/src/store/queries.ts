@@ -1,5 +1,4 @@
 /** Answers a client's questions about configurations. Each answer includes every write that was acknowledged before the call. */
-import { groupBy } from '@muster/base';
 import {
   type ConfigDiff,
   type ConfigHistory,
@@ -195,7 +194,7 @@ export class ConfigQueries {
     )) {
       const layers = names.flatMap((name) => [...table.listVersions(name), ...table.listCandidates(name)]);
       const readable = await access.filterReadable(layers.filter(isListed), call);
-      for (const [name, versions] of groupBy(readable, (layer) => layer.name)) {
+      for (const [name, versions] of Map.groupBy(readable, (layer) => layer.name)) {
         if (configs.length === limit) return { configs, next: configs.at(-1)?.name ?? '' };
         configs.push(this.#summarize(name, versions));
       }

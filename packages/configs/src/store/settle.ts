@@ -1,5 +1,5 @@
 /** Carries the versions of changes that have ended into their layers' heads, histories and copies. Repeating a part does no harm. */
-import { equalBytes, groupBy, toSpan, utf8 } from '@muster/base';
+import { equalBytes, toSpan, utf8 } from '@muster/base';
 import { configVersionsPrefix, ifModRevision } from '@muster/contract';
 import type { KeyValue, RequestOp } from '@muster/kv';
 import { isDefaultLayer, type LayerId, toLayerId, toLayerKey } from './layer-id.ts';
@@ -46,7 +46,7 @@ type Facts = {
 
 /** Yields the writes for some layers at a time. */
 export async function* planSettling(parts: Parts, versions: readonly Version[]): AsyncGenerator<Unit[]> {
-  const byLayer = groupBy(versions, toLayerKey);
+  const byLayer = Map.groupBy(versions, toLayerKey);
   for (const some of cut([...byLayer.values()], LAYERS.planned))
     yield (await gatherFacts(parts, some)).flatMap(settleLayer);
 }

@@ -1,5 +1,4 @@
 /** Refuses a change after which the layers of a name would not do what their authors mean. */
-import { groupBy } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { ConfigMistake, type StackedLayer } from '../values/index.ts';
@@ -20,7 +19,9 @@ export async function checkDraft(parts: StoreParts, draft: Draft, call: CallOpti
     !version.deleted && !version.restores && version.sourceHash !== table.getCurrent(version)?.sourceHash;
   const changed = new Set(draft.proposal.layers.filter(isChanged));
 
-  const bySecrecy = groupBy(listStacks(parts, draft, changed), (stack) => stack.some(({ secret }) => secret));
+  const bySecrecy = Map.groupBy(listStacks(parts, draft, changed), (stack) =>
+    stack.some(({ secret }) => secret),
+  );
   for (const stacks of [...bySecrecy.values()].flatMap(groupStacks)) {
     const versions = [...new Set(stacks.flat())];
     const loaded = await texts.loadStack(versions, draft.texts);
@@ -38,7 +39,7 @@ export async function checkDraft(parts: StoreParts, draft: Draft, call: CallOpti
 
 /** Lists what the readers of each namespace and lane would merge, if that has a changed layer and another one. */
 function listStacks({ table }: StoreParts, { proposal }: Draft, changed: ReadonlySet<Version>): Version[][] {
-  const proposed = groupBy(proposal.layers, ({ name }) => name);
+  const proposed = Map.groupBy(proposal.layers, ({ name }) => name);
   const names = new Set(Array.from(changed, ({ name }) => name));
   return [...names].flatMap((name) => {
     const layers = proposed.get(name) as Version[];

@@ -16,8 +16,10 @@ const candidates = new WeakMap<readonly Version[], ReadonlyMap<string, Version>>
 
 /** Returns the version that a change has for a layer. */
 export function findCandidate({ layers }: Pick<Change, 'layers'>, id: LayerId): Version | undefined {
-  const byKey = candidates.get(layers) ?? new Map(layers.map((version) => [toLayerKey(version), version]));
-  candidates.set(layers, byKey);
+  const byKey = candidates.getOrInsertComputed(
+    layers,
+    () => new Map(layers.map((version) => [toLayerKey(version), version])),
+  );
   return byKey.get(toLayerKey(id));
 }
 

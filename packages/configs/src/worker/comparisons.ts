@@ -1,5 +1,5 @@
 /** The tasks that compare values. However large the values are, their results are small. */
-import { abridged, groupBy } from '@muster/base';
+import { abridged } from '@muster/base';
 import type { ConfigDiff, ConfigDifference, ConfigFields, ConfigOrigins } from '@muster/contract';
 import {
   HIDDEN_NAME,
@@ -58,7 +58,7 @@ export function findOrigins(
 
 /** Works like `listOverrides`, but keeps only the first equal and the first unequal fields of each higher layer. */
 export function sampleOverrides(fieldsMax: number, ...layers: Parameters<typeof listOverrides>) {
-  const groups = groupBy(listOverrides(...layers), ({ layer, isEqual }) => `${layer} ${isEqual}`);
+  const groups = Map.groupBy(listOverrides(...layers), ({ layer, isEqual }) => `${layer} ${isEqual}`);
   return [...groups.values()]
     .flatMap((overrides) => overrides.slice(0, fieldsMax))
     .map((override) => ({ ...override, path: abridged(override.path, PATH_CHARS_MAX) }));

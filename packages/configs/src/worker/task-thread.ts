@@ -1,5 +1,4 @@
 import { Worker } from 'node:worker_threads';
-import { type Deferred, deferred } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Answer, Question } from './messages.ts';
 
@@ -14,7 +13,7 @@ export type ThreadLimits = {
 
 type Job = {
   readonly question: Question;
-  readonly answered: Deferred<Answer>;
+  readonly answered: PromiseWithResolvers<Answer>;
   /** The thread's CPU time when it was first seen to run this job. */
   startCpuMs?: number;
 };
@@ -37,7 +36,7 @@ export class TaskThread {
 
   /** Rejects with UNPROCESSABLE if the task exceeds a limit. */
   ask(question: Question): Promise<Answer> {
-    const answered = deferred<Answer>();
+    const answered = Promise.withResolvers<Answer>();
     this.#send({ question, answered });
     return answered.promise;
   }
@@ -114,11 +113,7 @@ export class TaskThread {
   }
 }
 
-/** Node 20 cannot measure a thread, so there the CPU time of the whole process counts. */
 async function measureUsage(worker: Worker): Promise<{ cpuMs: number; heapMib: number }> {
-  const [cpu, heap] = await Promise.all([
-    worker.cpuUsage?.() ?? process.cpuUsage(),
-    worker.getHeapStatistics?.(),
-  ]);
-  return { cpuMs: (cpu.user + cpu.system) / 1000, heapMib: (heap?.used_heap_size ?? 0) / MIB };
+  const [cpu, heap] = await Promise.all([worker.cpuUsage(), worker.getHeapStatistics()]);
+  return { cpuMs: (cpu.user + cpu.system) / 1000, heapMib: heap.used_heap_size / MIB };
 }

@@ -1,8 +1,7 @@
 /**
  * JSON whose numbers keep their digits. JavaScript rounds a number of twenty digits, and writes 1e400 as null. What must stay
- * as it was written is a `JsonText`. The source text of `JSON.parse` and `JSON.rawJSON` are no help, because Node 20 lacks them.
+ * as it was written is a `JsonText`. `JSON.rawJSON` cannot replace it, because that takes no object or array.
  */
-import { createObject } from '@muster/base';
 
 /** A JSON value as it was written, which `writeJson` inserts verbatim. */
 export class JsonText {
@@ -21,7 +20,7 @@ export class JsonText {
 let inserted: string[] = [];
 let mark: { readonly prefix: string; readonly placeholders: RegExp } | undefined;
 
-/** A string with this prefix stands for a `JsonText` inside `JSON.parse` and `JSON.stringify`. It is random, so that clients cannot forge it. */
+/** A string with this prefix stands for a `JsonText` inside `JSON.stringify`. It is random, so that clients cannot forge it. */
 function getMark(): NonNullable<typeof mark> {
   if (mark) return mark;
   const prefix = `json ${crypto.getRandomValues(new Uint32Array(4)).join('-')} `;
@@ -41,46 +40,14 @@ export function writeJson(value: unknown): string {
 
 /** Parses JSON in which each number that JavaScript would write differently becomes a `JsonText`. Throws `SyntaxError`. */
 export function parseExactJson(text: string): unknown {
-  const parsed = parseAnyNames(text);
-  const { prefix } = getMark();
-  const marked = replaceNumbers(text, (number) =>
-    String(Number(number)) === number ? number : `"${prefix}${number}"`,
-  );
-  if (marked.length === text.length) return parsed;
-
-  return parseAnyNames(marked, (_, value) =>
-    typeof value === 'string' && value.startsWith(prefix) ? new JsonText(value.slice(prefix.length)) : value,
+  return JSON.parse(text, (_, value, { source }) =>
+    typeof value === 'number' && source !== String(value) ? new JsonText(source as string) : value,
   );
 }
 
-type Reviver = (name: string, value: unknown, context?: { readonly source?: string }) => unknown;
+export const parseAnyNames = (text: string): unknown => JSON.parse(text);
 
-/** In valid JSON this matches every string, with the colon that makes it a member name. */
-const STRING = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?/g;
-
-/**
- * Works like `JSON.parse`, which in Node 24 can take a member name with an escape for a name from an earlier text
- * (findings/node-json-parse-escaped-name.sh). Such texts are parsed with numbers for names, which is up to about
- * twenty times slower, so bound their parts first. Throws `SyntaxError`. `revive` must leave objects and arrays as they are.
- */
-export function parseAnyNames(text: string, revive?: Reviver): unknown {
-  const parsed = JSON.parse(text, revive);
-  if (!text.includes('\\')) return parsed;
-  const names: string[] = [];
-  const numbered = text.replace(STRING, (whole, name: string, colon?: string) =>
-    colon ? `"${names.push(name) - 1}":` : whole,
-  );
-  if (!names.some((name) => name.includes('\\'))) return parsed;
-  return JSON.parse(numbered, (name, value, context?: Parameters<Reviver>[2]) => {
-    if (typeof value !== 'object' || value === null) return revive ? revive(name, value, context) : value;
-    if (Array.isArray(value)) return value;
-    return createObject(
-      Object.entries(value).map(([i, member]) => [JSON.parse(names[+i] as string), member]),
-    );
-  });
-}
-
-/** In valid JSON this matches every string as `STRING` does, and every number. */
+/** In valid JSON this matches every string, with the colon that makes it a member name, and every number. */
 const STRING_OR_NUMBER = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|-?\d[\d.eE+-]*/g;
 
 /** Replaces the numbers in valid JSON. `name` is that of the member that began last, in quotes. */

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { test } from 'node:test';
-import { deferred } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { AdapterFallbacks, type Network } from '@muster/registry/fallbacks';
 import { RealClock } from '../../../../test/support/real-clock.ts';
@@ -32,7 +31,7 @@ test("a service's index ignores other services, and rises when an instance comes
 
 test('an expired instance that runs stays in the lists, and the index rises when a probe finds it gone', async (t) => {
   const { store, registry, get, ids, block } = await startConsul(t, { clock: new RealClock() });
-  const probed = deferred<(result: 'refused') => void>();
+  const probed = Promise.withResolvers<(result: 'refused') => void>();
   const probe: Network['probe'] = (_, done) => {
     probed.resolve(done);
     return () => {};

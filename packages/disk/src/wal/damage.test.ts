@@ -1,7 +1,6 @@
 /** What of a log is refused at a start, and what is put up with. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deferred } from '@muster/base';
 import { expectMarks } from '@muster/base/testing';
 import { append, close, entry, findFile, names, open, state } from '../testing/logs.ts';
 import { MemoryFs } from '../testing/memory-fs.ts';
@@ -76,7 +75,7 @@ test('a released segment that cannot be removed goes with the next release', asy
   const { wal } = await open(fs);
   for (let i = 1; i <= 100; i++) await append(wal, { entries: [entry(i, 1, 200)] });
   const before = names(fs).length;
-  const tried = deferred<void>();
+  const tried = Promise.withResolvers<void>();
   fs.onOperation = (operation) => {
     if (operation !== 'remove') return undefined;
     tried.resolve();

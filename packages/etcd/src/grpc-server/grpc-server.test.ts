@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { constants } from 'node:http2';
 import { describe, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { deferred, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
 import { type CallOptions, type ConcurrencyApi, createConcurrency, type PutRequest } from '@muster/kv';
@@ -278,8 +278,8 @@ function blocked(): {
   readonly aborted: Promise<KvError>;
   started: Promise<void>;
 } {
-  const aborted = deferred<KvError>();
-  const started = deferred<void>();
+  const aborted = Promise.withResolvers<KvError>();
+  const started = Promise.withResolvers<void>();
   const lock = (_: unknown, options: CallOptions = {}) => {
     started.resolve();
     return new Promise<never>((_resolve, reject) =>
@@ -314,7 +314,7 @@ describe('calls that end early', () => {
     clock.nowMs = () => nowMs() + spentMs;
     const deferredWork: (() => void)[] = [];
     clock.defer = (work) => void deferredWork.push(work);
-    const opened = deferred<void>();
+    const opened = Promise.withResolvers<void>();
     let open = 0;
     const observer = {
       grpcStarted: () => void (++open === 20 && opened.resolve()),
@@ -359,8 +359,8 @@ describe('calls that end early', () => {
   });
 
   test('close: GOAWAY, streams end with 14, a call with one answer finishes', async () => {
-    const free = deferred<void>();
-    const started = deferred<void>();
+    const free = Promise.withResolvers<void>();
+    const started = Promise.withResolvers<void>();
     const api = new StoreApi(new NodeClock());
     const put1 = api.put.bind(api);
     api.put = async (request) => {

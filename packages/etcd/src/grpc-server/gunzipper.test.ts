@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { deferred, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { GrpcCode } from '@muster/contract';
 import { exchange, RawCall, startGrpc } from '../../test/grpc-harness.ts';
@@ -22,7 +22,7 @@ function padded<T>(codec: Codec<T>, value: T): Buffer {
 }
 
 test('the messages of one small packet are not all expanded in one turn of the event loop', async (t) => {
-  const all = deferred<void>();
+  const all = Promise.withResolvers<void>();
   let [received, queued, most] = [0, 0, 0];
   const grpcReceived = () => {
     most = Math.max(most, ++queued);

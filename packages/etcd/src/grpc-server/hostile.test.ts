@@ -4,7 +4,7 @@ import { connect as connectHttp2 } from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
-import { deferred, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { NodeClock } from '@muster/process';
@@ -36,7 +36,7 @@ async function raw(rig: Rig): Promise<Socket> {
   const socket = connect(rig.port, '127.0.0.1');
   socket.on('error', () => {});
   socket.resume();
-  const open = deferred<void>();
+  const open = Promise.withResolvers<void>();
   socket.once('connect', () => open.resolve());
   await open.promise;
   socket.write(Buffer.concat([HTTP2_PREFACE, http2Frame(TYPE.settings, 0, 0)]));
@@ -202,7 +202,7 @@ against(
 );
 
 against('requests that come faster than they are answered are counted while they wait', async (rig) => {
-  const answered = deferred<never>();
+  const answered = Promise.withResolvers<never>();
   rig.api.leaseKeepAlive = () => answered.promise;
   const session = rig.connect();
   const call = new RawCall(session, METHODS.leaseKeepAlive.path);
@@ -263,9 +263,9 @@ against('a deadline of years is no deadline of now', async (rig) => {
 
 /** A store whose keepalives fail when they are told to. */
 class Hesitating extends StoreApi {
-  readonly asked = deferred<void>();
-  readonly gate = deferred<void>();
-  readonly left = deferred<void>();
+  readonly asked = Promise.withResolvers<void>();
+  readonly gate = Promise.withResolvers<void>();
+  readonly left = Promise.withResolvers<void>();
 
   override async leaseKeepAlive(_: { readonly id: bigint }, options: CallOptions = {}): Promise<never> {
     options.signal?.addEventListener('abort', () => this.left.resolve());
@@ -278,7 +278,7 @@ class Hesitating extends StoreApi {
 /** Resolves when everything that was written before has been read on the other side. */
 function pinged(socket: Socket): Promise<void> {
   const nonce = Buffer.from('whatsaid');
-  const done = deferred<void>();
+  const done = Promise.withResolvers<void>();
   let heard = Buffer.alloc(0);
   const listen = (chunk: Buffer): void => {
     heard = Buffer.concat([heard, chunk]);
@@ -298,7 +298,7 @@ for (const how of ['fails', 'is given up'] as const) {
     t.after(() => rig.close());
     const socket = await raw(rig);
     t.after(() => socket.destroy());
-    const closed = deferred<void>();
+    const closed = Promise.withResolvers<void>();
     socket.once('close', () => closed.resolve());
     const { path, request } = METHODS.leaseKeepAlive;
     const messages = Buffer.concat([1n, 2n].map((id) => encodeFramed(request, { id })));

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { MemoryBudget } from '@muster/admission';
-import { deferred, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import type { WatchRequest } from '@muster/kv';
 import { until } from '../../../../test/support/until.ts';
@@ -72,7 +72,7 @@ test('a watch keeps neither its message nor repeated filters', async (t) => {
 
 test('a queued read is charged until the store lets go of it, even if its client has left', async (t) => {
   const rig = await start(t, { portBudget: new MemoryBudget() });
-  const [queued, released] = [deferred<void>(), deferred<never>()];
+  const [queued, released] = [Promise.withResolvers<void>(), Promise.withResolvers<never>()];
   const wait = () => {
     queued.resolve();
     return released.promise;
@@ -100,7 +100,7 @@ test('the names of locks and observed elections must fit into the budget', async
 
 test('requests that wait behind a busy session are charged, and keep no read buffer', async (t) => {
   const rig = await start(t);
-  const asked = deferred<void>();
+  const asked = Promise.withResolvers<void>();
   t.mock.method(rig.api, 'leaseKeepAlive', () => {
     asked.resolve();
     return new Promise(() => {});
@@ -177,7 +177,7 @@ test('observers that one write wakes are served over several event-loop iteratio
 
 test('a long response is encoded no further once its call has ended', async (t) => {
   const rig = await start(t);
-  const ended = deferred<number>();
+  const ended = Promise.withResolvers<number>();
   const STEPS_MAX = 2000;
   t.mock.method(range.response as Required<typeof range.response>, 'inSteps', function* () {
     let steps = 0;

@@ -1,7 +1,7 @@
 /** Tests keepalives and server streams. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deferred, utf8, utf8Text } from '@muster/base';
+import { utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions, RangeRequest, SnapshotChunk } from '@muster/kv';
 import { NodeClock } from '@muster/process';
@@ -88,7 +88,7 @@ test('keepalive: a failure ends the stream with its status', async () => {
 /** A store that produces its snapshot on demand and counts the chunks. */
 class Snapshotting extends StoreApi {
   made = 0;
-  readonly ended = deferred<void>();
+  readonly ended = Promise.withResolvers<void>();
   readonly #chunks: number;
   readonly #failure: KvError | undefined;
 

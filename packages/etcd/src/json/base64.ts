@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '@muster/base';
+import { EMPTY_BYTES, orElse } from '@muster/base';
 import { invalidArgument } from '../messages/status.ts';
 
 /**
@@ -6,47 +6,21 @@ import { invalidArgument } from '../messages/status.ts';
  * and, since 3.6, the URL alphabet and missing padding. Other text throws etcd 3.5's error, which gives the offset.
  */
 export function decodeBase64(text: string): Uint8Array {
-  const length = text.length;
-  if (length === 0) return EMPTY_BYTES;
-  if ((length & 3) === 0) {
-    const bytes = Buffer.from(text, 'base64');
-    // Node skips invalid characters, so only valid text yields the expected length.
-    if (bytes.length === promisedLength(text) && isPlain(text)) return bytes;
-  }
-  const pads = BARE_OR_URL.exec(text)?.[1]?.length;
-  if (pads !== undefined && (pads === 0 ? length % 4 !== 1 : length % 4 === 0))
-    return Buffer.from(text, 'base64');
-  const invalidAt = invalidOffset(text);
-  if (invalidAt !== undefined) throw invalidArgument(`illegal base64 data at input byte ${invalidAt}`);
-  return Buffer.from(text, 'base64');
+  if (text.length === 0) return EMPTY_BYTES;
+  const alphabet = text.includes('-') || text.includes('_') ? 'base64url' : 'base64';
+  const bytes = orElse(() => Uint8Array.fromBase64(text, { alphabet }), undefined);
+
+  const invalidAt = bytes && !hasWhiteSpace(text, bytes) ? undefined : invalidOffset(text);
+  if (bytes && invalidAt === undefined) return bytes;
+  throw invalidArgument(`illegal base64 data at input byte ${invalidAt}`);
 }
 
-const BARE_OR_URL = /^(?:[A-Za-z0-9+/]+|[A-Za-z0-9_-]+)(={0,2})$/;
-const SCRATCH = Buffer.alloc(64);
-const PAD = 0x3d;
-const FOREIGN = /[-_\u0080-\uffff]/;
-
-/** Rules out what Node accepts silently: the URL alphabet, and the low byte of a wide character. */
-function isPlain(text: string): boolean {
-  if (text.length < 256) return !FOREIGN.test(text);
-  // These three scans are vectorised, which the regular expression is not.
-  return !text.includes('-') && !text.includes('_') && Buffer.byteLength(text) === text.length;
+/** The platform's decoder skips all white space, which leaves fewer bytes than the text's length promises. */
+function hasWhiteSpace(text: string, { length }: Uint8Array): boolean {
+  return text.length !== (text.endsWith('=') ? 4 * Math.ceil(length / 3) : Math.ceil((4 * length) / 3));
 }
 
-function promisedLength(text: string): number {
-  const length = text.length;
-  const pads = text.charCodeAt(length - 1) !== PAD ? 0 : text.charCodeAt(length - 2) !== PAD ? 1 : 2;
-  return (length / 4) * 3 - pads;
-}
-
-export function encodeBase64(bytes: Uint8Array): string {
-  // Asking a short array for its buffer makes V8 allocate one.
-  if (bytes.length <= SCRATCH.length) {
-    SCRATCH.set(bytes);
-    return SCRATCH.toString('base64', 0, bytes.length);
-  }
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64');
-}
+export const encodeBase64 = (bytes: Uint8Array): string => bytes.toBase64();
 
 /** Returns the offset at which Go's decoder refuses the text, if it does. Only ASCII precedes it, so it counts bytes. */
 function invalidOffset(text: string): number | undefined {

@@ -184,7 +184,7 @@ test('a txn with everything in it', () => {
     "success":[{"request_range":{"key":"YQ=="}},{"requestDeleteRange":{"key":"YQ==","prevKv":true}},{}],
     "failure":[{"request_txn":{"success":[{"request_put":{}}]}}]}`;
   const txn = txnFromJson(parseFirst(body));
-  const bytes = (text: string) => Buffer.from(text);
+  const bytes = (text: string) => new TextEncoder().encode(text);
   assert.deepEqual(txn.compare, [
     { key: bytes('a'), target: 'value', result: 'notEqual', operand: { kind: 'value', bytes: bytes('b') } },
     {

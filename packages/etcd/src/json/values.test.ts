@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runSteps } from '@muster/base';
-import { parseAnyNames } from '@muster/contract';
 import { fc } from '../../../../test/support/fast-check.ts';
 import { bytesOfEach } from '../../../../test/support/garbage.ts';
 import { buildValue, RawNumber } from './values.ts';
@@ -14,7 +13,7 @@ function reference(text: string): unknown {
     return value;
   };
   return withoutProto(
-    parseAnyNames(text, (_, value, context) =>
+    JSON.parse(text, (_, value, context) =>
       typeof value === 'number' ? new RawNumber(context?.source as string) : value,
     ),
   );

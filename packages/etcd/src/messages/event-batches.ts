@@ -45,8 +45,7 @@ export function partEncoder(
 ): (events: readonly Event[]) => Steps<readonly Buffer[]> {
   const progressOf = new WeakMap<readonly Event[], { readonly parts: Buffer[]; next: number }>();
   return function* (events) {
-    const progress = progressOf.get(events) ?? { parts: [], next: 0 };
-    progressOf.set(events, progress);
+    const progress = progressOf.getOrInsertComputed(events, () => ({ parts: [], next: 0 }));
     while (progress.next < events.length) {
       const first = progress.next;
       let end = first;

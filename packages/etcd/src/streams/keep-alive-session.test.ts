@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextIteration } from 'node:timers/promises';
-import { deferred } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
 import { createRoutes, type StreamRoute } from '../routes.ts';
@@ -16,7 +15,7 @@ const PLAIN = { decode: (_: unknown, input: Lease) => input, encode: (_: unknown
 function server() {
   const asked: { readonly address: string; answer(): void; deny(): void }[] = [];
   const leaseKeepAlive = ({ id }: Lease, { caller }: { caller: { address: string } }) => {
-    const { promise, resolve, reject } = deferred<Lease>();
+    const { promise, resolve, reject } = Promise.withResolvers<Lease>();
     const deny = () => reject(new KvError('PERMISSION_DENIED'));
     asked.push({ address: caller.address, answer: () => resolve({ id }), deny });
     return promise;

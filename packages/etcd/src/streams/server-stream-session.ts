@@ -1,5 +1,5 @@
 import { abortedWhen, getClientAddress, getScheduler } from '@muster/admission';
-import { type Clock, type Deferred, deferred } from '@muster/base';
+import type { Clock } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Caller, CallOptions } from '@muster/kv';
 import { invalidArgument, toGrpcStatus } from '../messages/status.ts';
@@ -20,7 +20,7 @@ export class ServerStreamSession<In, Out> implements StreamSession<In> {
   readonly #clock: Clock;
   readonly #abort = new AbortController();
   #started = false;
-  #room: Deferred<void> | undefined;
+  #room: PromiseWithResolvers<void> | undefined;
 
   constructor(
     method: Method,
@@ -103,7 +103,7 @@ export class ServerStreamSession<In, Out> implements StreamSession<In> {
     if (scheduler.shouldYield) await scheduler.yield(caller);
     if (signal.aborted) return false;
     // This comes first because sending can close the session, when the client is over its memory budget.
-    this.#room = deferred();
+    this.#room = Promise.withResolvers();
     if (this.#stream.send(this.#encoding.encode(this.#method.response, next.value))) this.#room = undefined;
     return true;
   }

@@ -363,8 +363,7 @@ describe('which web pages may call', () => {
   });
 });
 
-test('a header that the platform wrongly takes for a URL is refused, and does not throw', (t) => {
-  t.mock.method(URL, 'canParse', () => true);
+test('a header that is no URL is refused, and does not throw', () => {
   checked(WITH_LOGINS, REMOTE, [
     ['an origin', { host, origin: 'http://' }, 403],
     ['a host', { host: '', origin }, 403],

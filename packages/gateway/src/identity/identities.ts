@@ -185,8 +185,7 @@ export class Identities {
   /** Returns a signal that fires with a `KvError` within a second after the identity's token has ended. */
   follow(identity: Identity): AbortSignal | undefined {
     if (!identity.proof) return undefined;
-    const ended = this.#watched.get(identity) ?? new AbortController();
-    this.#watched.set(identity, ended);
+    const ended = this.#watched.getOrInsertComputed(identity, () => new AbortController());
     setMaxListeners(0, ended.signal);
     return ended.signal;
   }

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { deferred } from '@muster/base';
 import { ERRORS, KvError } from '@muster/contract';
 import type { CallOptions, EtcdApi, WatchSink } from '@muster/kv';
 import { GOOD, READER, tokenApi } from '../../test/token-api.ts';
@@ -165,7 +164,7 @@ for (const [what, code, status] of [
   ['permission is revoked and granted again', undefined, 403],
 ] as const) {
   test(`a waiting long poll gets ${status} if its ${what}`, async () => {
-    const watching = deferred<WatchSink>();
+    const watching = Promise.withResolvers<WatchSink>();
     let refusal: KvError | undefined;
     const { ask, api } = testV1();
     const [range, watch] = [api.range.bind(api), api.watch.bind(api)];

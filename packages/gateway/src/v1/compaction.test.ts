@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deferred, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import type { KeyPage, Problem } from '@muster/contract';
 import type { EtcdApi, RangeRequest } from '@muster/kv';
@@ -176,7 +176,7 @@ async function overtakenPoll(init: RequestInit, query: string, meanwhile: (api: 
     return watch(request, sink);
   }) satisfies EtcdApi['watch'];
   const reads = overtake(api, 0);
-  const answer = deferred<Response>();
+  const answer = Promise.withResolvers<Response>();
   let isAnswered = false;
   void ask(`/v1/kv/k${query}`, init)
     .then(answer.resolve, answer.reject)

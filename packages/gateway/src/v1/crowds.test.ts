@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { getScheduler, MemoryBudget } from '@muster/admission';
-import { deferred, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
 import type { CallOptions, RangeRequest } from '@muster/kv';
@@ -49,7 +49,7 @@ test('batches of renewals leave room in the store for other calls', async () => 
 const FIVE_IDS = Array(5).fill('0000000000000001');
 
 test('one address cannot take every permit for batches of renewals, and small ones need none', async (t) => {
-  const [full, released] = [deferred<void>(), deferred<void>()];
+  const [full, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   let begun = 0;
   const leaseKeepAlive = async () => {
     if (++begun === 48 * 5) full.resolve();
@@ -224,7 +224,7 @@ test('a large value is sent as JSON in parts, because its escapes take six times
 
 test('a long body counts against the budget for as long as its call waits for the store', async () => {
   const budget = new MemoryBudget(8_000_000);
-  const [arrived, leader] = [deferred<void>(), deferred<void>()];
+  const [arrived, leader] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   const { ask } = testV1({
     deps: { budget },
     wrap: (api) => {

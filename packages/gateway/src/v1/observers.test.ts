@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { get } from 'node:http';
 import { after, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { deferred } from '@muster/base';
 import { CloseCode, type ErrorCode, KvError, type ObserverList, WATCH_PROTOCOL } from '@muster/contract';
 import type { CallOptions, EtcdApi } from '@muster/kv';
 import { WebSocket } from 'ws';
@@ -298,7 +297,7 @@ test('a subscription that ends for lack of a leader still counts, and one withou
 async function undecided(server: TestServer, transport: 'socket' | 'stream', read: () => Promise<void>) {
   const api: Pick<EtcdApi, 'range'> = server.api;
   const range = api.range.bind(api);
-  const arrived = deferred<void>();
+  const arrived = Promise.withResolvers<void>();
   api.range = async (request, options) => {
     if (options?.token === 'eve') await read();
     return range(request, options);
@@ -328,7 +327,7 @@ test('a subscription that has not begun yet counts, unless the store denies its 
     ['permitted', 'socket', async () => {}, false],
     ['permitted', 'stream', async () => {}, false],
     ['overloaded', 'socket', fails('TOO_MANY_REQUESTS'), false],
-    ['unanswered', 'socket', () => deferred<void>().promise, false],
+    ['unanswered', 'socket', () => Promise.withResolvers<void>().promise, false],
   ] as const) {
     const { server, observers } = await serve();
     await undecided(server, transport, read);
@@ -368,7 +367,7 @@ test('a wait for observers ends if its client has left during the first read', a
 
 test('the read of the newest change learns that its clients have gone', async (t) => {
   const { server } = await serve();
-  const [asked, answer] = [deferred<CallOptions>(), deferred<never>()];
+  const [asked, answer] = [Promise.withResolvers<CallOptions>(), Promise.withResolvers<never>()];
   t.after(() => answer.reject(new KvError('CANCELED')));
   t.mock.method(server.api, 'range', (_: unknown, options: CallOptions) => {
     asked.resolve(options);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { deferred, utf8, utf8Text } from '@muster/base';
+import { utf8, utf8Text } from '@muster/base';
 import {
   type Instance,
   type InstanceList,
@@ -257,7 +257,11 @@ test('a heartbeat renews its lease even if the current state is slow to come or 
   const { put, ask, at, api, clock } = registry();
   await put('a', { leaseId: 'a1' });
   const range = api.range.bind(api);
-  const [asked, renewed, current] = [deferred<void>(), deferred<void>(), deferred<never>()];
+  const [asked, renewed, current] = [
+    Promise.withResolvers<void>(),
+    Promise.withResolvers<void>(),
+    Promise.withResolvers<never>(),
+  ];
   t.mock.method(api, 'range', (request: RangeRequest) => {
     asked.resolve();
     return request.serializable ? range(request) : current.promise;
@@ -280,7 +284,7 @@ test('a heartbeat or registration renews the lease that it names even if no read
   ] as const) {
     const { put, ask, at, api, clock } = registry();
     await put('a', { leaseId: 'a1' });
-    const asked = deferred<void>();
+    const asked = Promise.withResolvers<void>();
     t.mock.method(api, 'range', () => new Promise(() => asked.resolve()));
     const renewals = t.mock.method(api, 'leaseKeepAlive');
     void ask(at('a') + path, putJson({ leaseId: 'a1' }, method));

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
-import { deferred, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
 import type { BatchResultResource, TxnResultResource } from '@muster/contract';
 import { json, putJson, testV1 } from '../../test/v1-harness.ts';
 
@@ -151,7 +151,7 @@ test('a short body with many parts is charged for them while it waits for the st
   const budget = new MemoryBudget();
   const { ask, api } = testV1({ deps: { budget } });
   const { txn } = api;
-  const charged = deferred<number>();
+  const charged = Promise.withResolvers<number>();
   api.txn = (...args) => {
     charged.resolve(budget.used);
     return txn.apply(api, args);

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { lstatSync, unlinkSync } from 'node:fs';
 import { connect, type Server } from 'node:net';
-import { deferred, withBrackets, withoutBrackets } from '@muster/base';
+import { withBrackets, withoutBrackets } from '@muster/base';
 import { StartRefused } from '@muster/process';
 
 /** A TCP address or the path of a Unix socket. */
@@ -46,7 +46,7 @@ export const BACKLOG = 1024;
 
 /** Starts listening. Throws `StartRefused` if the address is not available. */
 export async function bind(server: Server, address: BindAddress, reusePort: boolean): Promise<void> {
-  const bound = deferred<void>();
+  const bound = Promise.withResolvers<void>();
   // The listener stays, so that later accept errors such as EMFILE do not end the process.
   server.removeAllListeners('error').on('error', (error) => bound.reject(bindRefusal(error, address)));
   if ('path' in address) {

@@ -83,8 +83,7 @@ export class ConnectionLimiter {
     const from = identifyClient(socket).address || 'unix';
     if (!this.#hasRoom(this.#clients.get(from), from)) return false;
     // Look the address up again, because making room may have removed it.
-    const client = this.#clients.get(from) ?? { size: 0, idle: new Set() };
-    this.#clients.set(from, client);
+    const client = this.#clients.getOrInsertComputed(from, () => ({ size: 0, idle: new Set() }));
     const key = getKey(socket);
     const slot: Slot = new Slot(
       client,

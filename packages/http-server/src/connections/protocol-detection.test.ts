@@ -4,7 +4,6 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { setImmediate as nextIteration } from 'node:timers/promises';
-import { deferred } from '@muster/base';
 import { detectProtocol } from './protocol-detection.ts';
 
 for (const length of [10, 1_000_000]) {
@@ -16,8 +15,8 @@ for (const length of [10, 1_000_000]) {
     const client = connect((server.address() as AddressInfo).port, '127.0.0.1').end(sent);
     const [socket] = (await once(server, 'connection')) as [Socket];
     t.after(() => [client.destroy(), socket.destroy()]);
-    const asked = deferred<() => void>();
-    const sniffed = deferred<string>();
+    const asked = Promise.withResolvers<() => void>();
+    const sniffed = Promise.withResolvers<string>();
     detectProtocol(socket, { timeoutMs: 60_000, submit: asked.resolve }, sniffed.resolve);
     const work = await asked.promise;
     for (let i = 0; i < 20; i++) await nextIteration();

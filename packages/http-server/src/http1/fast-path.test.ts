@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
-import { deferred, Prng } from '@muster/base';
+import { Prng } from '@muster/base';
 import { until } from '../../../../test/support/until.ts';
 import { ClientPort } from '../client-port.ts';
 import { ConnectionLimiter } from '../connections/connection-limiter.ts';
@@ -218,7 +218,7 @@ test('a request that is sent before the last response has left waits for it', as
 
 test('a long response is chunked, counts against the budget while unread, and ends with its client', async (t) => {
   const budget = new MemoryBudget();
-  const asked = deferred<FastPathResponse>();
+  const asked = Promise.withResolvers<FastPathResponse>();
   const { dial } = await open(
     t,
     (_req, _body, res) => {
@@ -243,7 +243,7 @@ test('a long response is chunked, counts against the budget while unread, and en
 });
 
 test('only an idle connection loses its slot, and a closing port lets a busy one finish', async (t) => {
-  const asked = deferred<FastPathResponse>();
+  const asked = Promise.withResolvers<FastPathResponse>();
   const { port, dial } = await open(t, (req, body, res) => {
     if (String(body) === 'now') return echo(req, body, res);
     asked.resolve(res);

@@ -6,7 +6,7 @@ import { type ClientHttp2Session, connect as connectHttp2, constants } from 'nod
 import { connect } from 'node:net';
 import { buffer, text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
-import { deferred, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
 import { NodeClock } from '@muster/process';
 import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../../test/support/http2-frames.ts';
 import { until } from '../../../../test/support/until.ts';
@@ -124,7 +124,7 @@ async function serving(t: TestContext, request: HttpHandler['request']): Promise
 }
 
 test('request, response and socket are destroyed once the client has cancelled', async (t) => {
-  const arrived = deferred<readonly [IncomingMessage, ServerResponse]>();
+  const arrived = Promise.withResolvers<readonly [IncomingMessage, ServerResponse]>();
   const session = await serving(t, (req, res) => arrived.resolve([req, res]));
   const request = session.request({ ':method': 'POST' }).on('error', () => {});
   const [req, res] = await arrived.promise;

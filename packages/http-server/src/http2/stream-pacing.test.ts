@@ -4,7 +4,6 @@ import { connect } from 'node:http2';
 import { test } from 'node:test';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { MemoryBudget } from '@muster/admission';
-import { deferred } from '@muster/base';
 import type { ServerConnection } from '@muster/http2';
 import { until } from '../../../../test/support/until.ts';
 import { ServerStream } from '../../../http2/src/server-stream.ts';
@@ -16,7 +15,7 @@ const STREAMS = 200;
 test('streams that resume together do not get their buffered input in one event-loop iteration', async (t) => {
   const streams: ServerStream[] = [];
   let delivered = 0;
-  const [opened, ignore] = [deferred<void>(), () => {}];
+  const [opened, ignore] = [Promise.withResolvers<void>(), () => {}];
   const serve = (stream: ServerStream): void => {
     const onData = () => void delivered++;
     stream.listener = { onData, onEnd: ignore, onDrain: ignore, onEarlyResponse: ignore, onClose: ignore };

@@ -149,7 +149,7 @@ test('records that are slow to read are spread over event-loop iterations', asyn
   const [, socket] = (await once(events, 'outcome')) as [string, TLSSocket];
   const records = 120;
   let read = 0;
-  // Newer versions of Node deliver several records in one event.
+  // Node delivers several records in one event.
   socket.on('data', ({ length }: Buffer) => {
     read += length / 512;
     for (const end = performance.now() + length / 512; performance.now() < end;);

@@ -9,10 +9,8 @@ import { RecordDecryptor } from './record-decryptor.ts';
 
 const Content = { changeCipherSpec: 20, alert: 21, handshake: 22, encrypted: 23 } as const;
 const Message = { clientHello: 1, certificate: 11, compressedCertificate: 25 } as const;
-/** Node has this function since 22.15. */
-const { zstdDecompressSync } = zlib as { readonly zstdDecompressSync?: typeof zlib.inflateSync };
 /** By the number of the algorithm. */
-const DECOMPRESS = [undefined, zlib.inflateSync, zlib.brotliDecompressSync, zstdDecompressSync] as const;
+const DECOMPRESS = [undefined, zlib.inflateSync, zlib.brotliDecompressSync, zlib.zstdDecompressSync] as const;
 
 const RECORD_HEAD_BYTES = 5;
 const RECORD_BYTES_MAX = 2 ** 14 + 2048;

@@ -30,8 +30,8 @@ export interface EtcdApi extends CoreApi, AuthApi, AdminApi {
    */
   leaseRevokeUnused: UnaryCall<{ readonly id: bigint }>;
   /**
-   * Performs an act in one log entry. Only a member of this process has it, and no protocol serves it. It does nothing and fails
-   * with UNIMPLEMENTED unless all members are known to read such entries. `performAct` of `@muster/store-access` works on any store.
+   * Performs an act in one log entry. Only a member of this process has it, and no protocol serves it.
+   * `performAct` of `@muster/store-access` works on any store.
    */
   act?: UnaryCall<ActRequest, ActResult>;
 }

@@ -1,7 +1,7 @@
 /** Queues of locks and elections where the store fails, is compacted, or one lease stands for two callers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deferred, utf8, utf8Text } from '@muster/base';
+import { utf8, utf8Text } from '@muster/base';
 import { expectMarks, ManualClock } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
 import { StoreApi } from '../../test/store-api.ts';
@@ -291,7 +291,7 @@ for (const recipe of ['lock', 'campaign'] as const) {
     const request = { name, lease: 2n, value: utf8('v') };
     const { key } = await createConcurrency(api).lock({ name, lease: 1n });
     const gone = new AbortController();
-    const delay = deferred<void>();
+    const delay = Promise.withResolvers<void>();
     const slow = withCall(api, 'txn', async (txn) => {
       if (gone.signal.aborted) await delay.promise;
       return api.txn(txn);

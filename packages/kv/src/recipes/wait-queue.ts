@@ -9,8 +9,6 @@ import {
   binaryString,
   type Clock,
   concatBytes,
-  type Deferred,
-  deferred,
   EMPTY_BYTES,
   equalBytes,
   mark,
@@ -74,7 +72,7 @@ type KeyCalls = {
   /** An entry that an aborted call has left for the last remaining call to remove, with the aborted call's credentials. */
   left: { readonly entry: Removable; readonly options: CallOptions } | undefined;
   /** Further calls wait for this while the entry is being removed, or while only entering calls delay its removal. */
-  closed: Deferred<void> | undefined;
+  closed: PromiseWithResolvers<void> | undefined;
 };
 
 export type QueueRequest = {
@@ -342,7 +340,7 @@ export class WaitQueue {
     const calls = --keyCalls.calls;
     const isAbandoned = left !== undefined && left.entry.createRevision !== heldSince;
     // Otherwise a chain of overlapping calls that are all refused would keep the entry for ever.
-    if (isAbandoned && calls === keyCalls.entering) keyCalls.closed ??= deferred();
+    if (isAbandoned && calls === keyCalls.entering) keyCalls.closed ??= Promise.withResolvers();
     if (calls > 0) return;
     if (isAbandoned) await this.#remove(left.entry, left.options);
     this.#keyCalls.delete(id);

@@ -1,5 +1,4 @@
 import { keyCharge } from '@muster/admission';
-import { type Deferred, deferred } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions, EtcdApi, WatchHandle, WatchRequest, WatchResponse } from '../api/etcd-api.ts';
 import { onAbort, uncancelable } from './abort.ts';
@@ -24,7 +23,7 @@ export class WatchReader {
   readonly #handle: WatchHandle;
   readonly #stopListening: () => void;
   readonly #queue: EventsResponse[] = [];
-  #waiting: Deferred<EventsResponse | 'compacted'> | undefined;
+  #waiting: PromiseWithResolvers<EventsResponse | 'compacted'> | undefined;
   #end: KvError | 'compacted' | undefined;
   #full = false;
   readonly #caller: CallOptions['caller'];
@@ -59,7 +58,7 @@ export class WatchReader {
     }
     if (this.#end === 'compacted') return Promise.resolve(this.#end);
     if (this.#end !== undefined) return Promise.reject(this.#end);
-    this.#waiting = deferred();
+    this.#waiting = Promise.withResolvers();
     return this.#waiting.promise;
   }
 
@@ -97,7 +96,7 @@ export class WatchReader {
     this.#settle((waiting) => (end === 'compacted' ? waiting.resolve(end) : waiting.reject(end)));
   }
 
-  #settle(how: (waiting: Deferred<EventsResponse | 'compacted'>) => void): void {
+  #settle(how: (waiting: PromiseWithResolvers<EventsResponse | 'compacted'>) => void): void {
     const waiting = this.#waiting;
     this.#waiting = undefined;
     if (waiting !== undefined) how(waiting);

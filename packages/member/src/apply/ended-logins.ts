@@ -42,7 +42,6 @@ export function isUserGone(auth: AuthStore, { username, authRevision }: Identity
 function isLoggedOut(auth: AuthStore, token: string): boolean {
   const role = auth.role(LOGOUTS_ROLE);
   if (role === undefined) return false;
-  const tokens = loggedOut.get(role) ?? new Set(role.permissions.map(toLoggedOutToken));
-  loggedOut.set(role, tokens);
+  const tokens = loggedOut.getOrInsertComputed(role, () => new Set(role.permissions.map(toLoggedOutToken)));
   return tokens.has(token);
 }

@@ -1,6 +1,6 @@
 /** Tells which clients call a service and which revision each has seen, by adding up the observers of all servers. */
 import { type ClientId, LIMITS, Limiter } from '@muster/admission';
-import { deferred, onAbort, type Steps, waitAtMost } from '@muster/base';
+import { onAbort, type Steps, waitAtMost } from '@muster/base';
 import { KvError, listPatterns } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import type { StoreContext } from '@muster/store-access';
@@ -128,7 +128,7 @@ export class Callers {
     const { clock } = this.#context;
     const clientId = identify(call);
     const leave = this.#takeSlot(question, clientId, call.token);
-    const over = deferred<true>();
+    const over = Promise.withResolvers<true>();
     const timer = clock.schedule(wait.ms, () => over.resolve(true));
     const forget = onAbort(wait.signal, () => over.resolve(true));
     try {

@@ -1,5 +1,5 @@
 /** Stand-alone gateways find each other, and are found by the members, through keys in the store. */
-import { deferred, onAbort, orElse, sleep, toSpan, utf8, utf8Text, waitAtMost } from '@muster/base';
+import { onAbort, orElse, sleep, toSpan, utf8, utf8Text, waitAtMost } from '@muster/base';
 import { isRefusal, listPatterns } from '@muster/contract';
 import type { CallOptions, EtcdApi, KeyValue, WatchHandle } from '@muster/kv';
 import { GATEWAYS_ELECTION, GATEWAYS_SPAN, REGISTRY_PREFIX, serviceOfPrefix } from '@muster/services';
@@ -172,7 +172,7 @@ export class Gateways {
     if (!this.#own || this.#entered) return this.#entered;
     const session = this.#session;
     const { signal } = this.#closed;
-    const tried = deferred<void>();
+    const tried = Promise.withResolvers<void>();
     const candidate = {
       election: GATEWAYS_ELECTION,
       name: JSON.stringify(this.#own),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { deferred, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { OUTSIDERS, TrafficTable } from '../traffic/traffic-table.ts';
 import type { Users } from './logins.ts';
@@ -13,7 +13,7 @@ test('a report counts if its client has left before the store names the user', a
     ['shop', 'accepted'],
     ['stranger', 'forbidden'],
   ] as const) {
-    const [clock, named] = [new ManualClock(), deferred<{ user: string }>()];
+    const [clock, named] = [new ManualClock(), Promise.withResolvers<{ user: string }>()];
     const accounts = { access: { calls: { shop: ['default/orders'] } } };
     const users = { accounts, identify: () => named.promise } as unknown as Users;
     const traffic = new TrafficTable(clock, 100);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { deferred, Prng, runSteps, utf8 } from '@muster/base';
+import { Prng, runSteps, utf8 } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions, RangeRequest } from '@muster/kv';
 import { instanceKey, serviceSpan } from '@muster/services';
@@ -71,7 +71,7 @@ test('one watch keeps all services, a change is parsed once, and other answers s
 test('a service is answered while its namespace loads, and a list that has to wait says why', async (t) => {
   const { world, fill, list, ids, awaiting } = setup();
   await fill('a', 1);
-  const released = deferred<void>();
+  const released = Promise.withResolvers<void>();
   intercept(t, world.store, (request) => isOfNamespace(request) && !request.countOnly && released.promise);
   assert.deepEqual(await ids('a'), ['i0']);
   await assert.rejects(awaiting(list('*', 'default', { timeoutMs: 50 })), {

@@ -1,5 +1,5 @@
 /** The canaries and trials that this server observes. A question begins an observation, and the lack of questions ends it. */
-import { type Clock, groupBy, setRecent, type Timer } from '@muster/base';
+import { type Clock, setRecent, type Timer } from '@muster/base';
 import type { ReportRow, TrialFrame } from '@muster/contract';
 import type { ServiceId } from '@muster/services';
 import type { Report, TrafficTable } from '../traffic/traffic-table.ts';
@@ -175,7 +175,7 @@ export class Observations {
     );
     if (this.#observed.size === 0) return;
 
-    for (const [service, own] of groupBy(rows, (row) => row.service))
+    for (const [service, own] of Map.groupBy(rows, (row) => row.service))
       for (const observation of this.#observed.get(toKey({ ns, service }))?.values() ?? [])
         observation.addCalls(report, own);
   }

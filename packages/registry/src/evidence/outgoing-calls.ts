@@ -1,5 +1,5 @@
 /** Follows the calls that instances make. A wrong address or password may show nowhere else, as in a worker that nobody calls. */
-import { groupBy, setRecent } from '@muster/base';
+import { setRecent } from '@muster/base';
 import { classifyStatus, isError, type ReportRow } from '@muster/contract';
 import { addCounters, type CallCounters, createCounters, toCounters } from '@muster/verdicts';
 import type { Report, Reporter } from '../traffic/traffic-table.ts';
@@ -33,14 +33,14 @@ export class OutgoingCalls {
     const made = rows.filter(({ operation, calls }) => operation === undefined && calls > 0);
     if (made.length === 0) return;
 
-    for (const [service, [instance, ...further]] of groupBy(registered, (own) => own.service)) {
+    for (const [service, [instance, ...further]] of Map.groupBy(registered, (own) => own.service)) {
       if (!instance || further.length > 0) continue;
 
       const own = made.filter(({ from = service }) => from === service);
       const recent = this.#findRecent(reporter, service);
       for (const listener of findListeners(service))
         listener(instance.id, countCalls(own), countCalls([...recent.values()].flat(2)));
-      for (const [called, latest] of groupBy(own, (row) => row.service))
+      for (const [called, latest] of Map.groupBy(own, (row) => row.service))
         setRecent(recent, called, [...(recent.get(called) ?? []), latest].slice(-REPORTS_KEPT), CALLED_MAX);
     }
   }

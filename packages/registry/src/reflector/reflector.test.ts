@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { deferred, Prng, toSpan, utf8, utf8Text } from '@muster/base';
+import { Prng, toSpan, utf8, utf8Text } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
 import { StoreApi } from '../../../kv/test/store-api.ts';
@@ -52,7 +52,7 @@ async function start(t: TestContext) {
 
 test('a change during a list is applied, and the revision advances with other keys too', async (t) => {
   const { reflector, held, put, advance } = await start(t);
-  const listed = deferred<void>();
+  const listed = Promise.withResolvers<void>();
   held.list = listed.promise;
   reflector.restart();
   assert.deepEqual(await advance(), ['end without error', 'list p/a after 2']);
@@ -65,7 +65,7 @@ test('a change during a list is applied, and the revision advances with other ke
 
 test('a batch that is being applied holds back the revision and later batches', async (t) => {
   const { reflector, held, put, advance } = await start(t);
-  const applied = deferred<void>();
+  const applied = Promise.withResolvers<void>();
   held.apply = applied.promise;
   await put('p/b');
   assert.deepEqual(await advance(), ['apply p/b']);
@@ -77,7 +77,7 @@ test('a batch that is being applied holds back the revision and later batches', 
 
 test('after a compaction the reflector lists again at once, with no position to resume from', async (t) => {
   const { api, reflector, held, put, advance } = await start(t);
-  const applied = deferred<void>();
+  const applied = Promise.withResolvers<void>();
   held.apply = applied.promise;
   await put('p/b');
   assert.deepEqual(await advance(), ['apply p/b']);
@@ -98,7 +98,7 @@ test("in a new epoch the reflector applies none of the watch's changes, and list
 
 test('a batch that fails does not count as applied', async (t) => {
   const { held, put, advance } = await start(t);
-  const applied = deferred<void>();
+  const applied = Promise.withResolvers<void>();
   held.apply = applied.promise;
   await put('p/b');
   assert.deepEqual(await advance(), ['apply p/b']);
@@ -123,7 +123,7 @@ test('a failure is retried after 1 s, and a lasting refusal is logged and retrie
 test('a reflector that is closed during a list opens no watch', async (t) => {
   const { api, reflector, held, closed, advance } = await start(t);
   const watch = t.mock.method(api, 'watch');
-  const listed = deferred<void>();
+  const listed = Promise.withResolvers<void>();
   held.list = listed.promise;
   reflector.restart();
   assert.deepEqual(await advance(), ['end without error', 'list p/a after 2']);

@@ -3,7 +3,7 @@
  * compaction or a new epoch. Its models are client-go's `Reflector` and etcd's `cache`.
  */
 import { getScheduler } from '@muster/admission';
-import { type Deferred, deferred, onAbort } from '@muster/base';
+import { onAbort } from '@muster/base';
 import { formatEpoch, KvError } from '@muster/contract';
 import type { CallOptions, KeyValue, WatchBatch, WatchHandle, WatchRequest, WatchResponse } from '@muster/kv';
 import { SCAN_LIMITS, scan, startingOver, toCancelError } from '@muster/store-access';
@@ -44,8 +44,8 @@ export class Reflector {
   #appliedRevision = 0;
   #canResume = false;
   #applying: Promise<void> | undefined;
-  #ended = deferred<KvError | undefined>();
-  #advanced: Deferred<void> | undefined;
+  #ended = Promise.withResolvers<KvError | undefined>();
+  #advanced: PromiseWithResolvers<void> | undefined;
 
   constructor(session: Session, options: ReflectorOptions) {
     this.#session = session;
@@ -63,7 +63,7 @@ export class Reflector {
 
   /** Resolves when `revision` may have advanced, or the watch has ended. */
   get advanced(): Promise<void> {
-    return (this.#advanced ??= deferred()).promise;
+    return (this.#advanced ??= Promise.withResolvers()).promise;
   }
 
   /**
@@ -82,7 +82,7 @@ export class Reflector {
   /** Makes one attempt, and resolves with the error that has ended it, if any, once no batch is being applied. */
   async listAndWatch(signal: AbortSignal): Promise<KvError | undefined> {
     const { list, request, getCallOptions, onAdvance } = this.#options;
-    this.#ended = deferred();
+    this.#ended = Promise.withResolvers();
     const ended = this.#ended.promise;
     this.hasWatched = false;
     try {

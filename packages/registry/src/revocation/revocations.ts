@@ -1,7 +1,7 @@
 /** Ends the calls to what a revoked login has registered (docs/internals/decisions/0070-revocation-ends-calls.md). */
 import { hash } from 'node:crypto';
 import { Limiter } from '@muster/admission';
-import { EMPTY_BYTES, groupBy, setRecent, sleep, utf8, utf8Text } from '@muster/base';
+import { EMPTY_BYTES, setRecent, sleep, utf8, utf8Text } from '@muster/base';
 import { ifModRevision, KvError } from '@muster/contract';
 import type { CallOptions, KeyValue, RequestOp } from '@muster/kv';
 import { decodeStored, type InstanceId, type ServiceId, serviceSpan, withMembers } from '@muster/services';
@@ -117,7 +117,7 @@ export class Revocations {
 
     const sinceMs = this.#context.clock.nowMs();
     await this.#session.call((call) => registrants.refresh(call));
-    const byService = groupBy(candidates.filter(hasEnded), ({ ns, service }) => `${ns}/${service}`);
+    const byService = Map.groupBy(candidates.filter(hasEnded), ({ ns, service }) => `${ns}/${service}`);
     for (const records of byService.values()) {
       const keys = records.map(toKeyText);
       for (const key of keys) this.#ending.add(key);

@@ -1,5 +1,4 @@
 /** Works out the facts about a rollout's present step, on which the rules of `verdict.ts` decide. */
-import { groupBy } from '@muster/base';
 import type { Rollout } from '@muster/contract';
 import type { ServiceId } from '@muster/services';
 import {
@@ -133,7 +132,7 @@ function listOperationsToAccept({ accept = [] }: Rollout, proven: readonly Compa
 }
 
 function findUntried(samples: readonly Sample[]): string | undefined {
-  for (const [operation, group] of groupBy(samples, (sample) => sample.operation)) {
+  for (const [operation, group] of Map.groupBy(samples, (sample) => sample.operation)) {
     const { candidate, control } = addSides(group);
     const needed = candidate.calls > 1 ? 1 : CALLS.regular;
     if (control.outcomes.success >= needed && candidate.outcomes.success === 0) return operation;

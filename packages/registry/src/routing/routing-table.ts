@@ -1,5 +1,5 @@
 /** Keeps all rules and lanes in memory. Callers may read only their services, so the server reads the rules for the callers. */
-import { deferred, onAbort, toSpan, utf8Text, waitAtMost } from '@muster/base';
+import { onAbort, toSpan, utf8Text, waitAtMost } from '@muster/base';
 import {
   type Instance,
   isPrefixPattern,
@@ -54,7 +54,7 @@ export class RoutingTable {
   readonly #session: Session;
   readonly #reflector: Reflector;
   readonly #allowsLanes: boolean;
-  readonly #loaded = deferred<void>();
+  readonly #loaded = Promise.withResolvers<void>();
   /** The services that have rules or lanes, by `<ns>/<service>`. */
   readonly #entries = new Map<string, RoutedService>();
   readonly #allowed = new Map<string, boolean>();

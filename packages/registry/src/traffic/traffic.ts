@@ -1,5 +1,5 @@
 /** Adds up the traffic that all servers have been told of. */
-import { groupBy, type Steps, sortInSteps } from '@muster/base';
+import { type Steps, sortInSteps } from '@muster/base';
 import type { Instance, Traffic, TrafficBy, TrafficRow } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import type { StoreContext } from '@muster/store-access';
@@ -75,7 +75,7 @@ export class TrafficReader {
     const readable = await access.filter(parts.map(({ service }) => service));
     const counts = new Map<string, number>();
     const lastReached = new Map<string | undefined, string[]>();
-    for (const [lane, rows] of groupBy(parts, ({ label }) => label?.split(' ')[0])) {
+    for (const [lane, rows] of Map.groupBy(parts, ({ label }) => label?.split(' ')[0])) {
       const ends = new Set(rows.map(({ service }) => service).filter((service) => readable.has(service)));
       for (const { service, label, calls } of rows) {
         const [, id, ...caller] = label?.split(' ') ?? [];
@@ -109,8 +109,7 @@ function* mergeRows(
   const groups = new Map<string, { calls: number; errors: number; parts: PartialRow[] }>();
   for (const part of parts) {
     const key = part.label === null ? part.service : `${part.service} ${part.label}`;
-    const group = groups.get(key) ?? { calls: 0, errors: 0, parts: [] };
-    groups.set(key, group);
+    const group = groups.getOrInsertComputed(key, () => ({ calls: 0, errors: 0, parts: [] }));
     group.calls += part.calls;
     group.errors += part.errors;
     group.parts.push(part);

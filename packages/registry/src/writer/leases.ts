@@ -1,6 +1,6 @@
 /** Finds the lease of a registration, and keeps it alive while the store is slow. */
 
-import { deferred, sleep } from '@muster/base';
+import { sleep } from '@muster/base';
 import { idToHex, KvError } from '@muster/contract';
 import type { KeyValue } from '@muster/kv';
 import type { StoredInstance } from '@muster/services';
@@ -81,7 +81,7 @@ export function renewIfLate<T>(
 ): Promise<T> {
   let renewing: Promise<void> | undefined;
   const renew = async (): Promise<void> => {
-    const near = deferred<{ readonly lease: bigint } | undefined>();
+    const near = Promise.withResolvers<{ readonly lease: bigint } | undefined>();
     const late = context.clock.schedule(RENEW_AFTER_MS, () => lease && near.resolve({ lease }));
     void readLeaseLocally(context, key, call, false).then(near.resolve);
     const id = (await near.promise)?.lease;

@@ -85,13 +85,7 @@ export class ConfigFeed implements Subscriber {
     this.#attachment.close();
   }
 
-  subscribe(id: string, epoch: string): SubFrame | undefined {
-    if (!this.#connection.link()?.welcome?.limits.configs) {
-      const text =
-        'the registry is older than this client, and does not offer configurations: upgrade the registry';
-      return void queueMicrotask(() => this.#handlers.onFailed(new MusterError('NOT_CAPABLE', text)));
-    }
-
+  subscribe(id: string, epoch: string): SubFrame {
     const { text, tag } = this.#handlers.getValue() ?? {};
     this.#id = id;
     this.#epoch = epoch;

@@ -1,4 +1,3 @@
-import { deferred } from '@muster/base';
 import { closedError, MusterError } from '../core/errors.ts';
 import type { StandardSchema } from '../kv/codec.ts';
 import { CONSOLE } from '../transport/slow-call-warnings.ts';
@@ -14,7 +13,7 @@ export async function followInPage<T>(
   schema?: StandardSchema<T>,
 ): Promise<LiveConfig<T>> {
   const names = parseConfigArguments(given, schema);
-  const started = deferred<LiveConfig<T>>();
+  const started = Promise.withResolvers<LiveConfig<T>>();
   /** A check whose step is no longer the latest has no effect. */
   let latest: ConfigStep | undefined;
   let refusal: string | undefined;

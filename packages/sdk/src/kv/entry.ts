@@ -66,7 +66,7 @@ function toRawValue(wire: EntryResource): RawValue {
   return wire.valueBase64 === undefined ? (wire.value ?? '') : decodeBase64(wire.valueBase64);
 }
 
-/** Only keys are encoded. They are short, so a page need not load the contract's faster `toBase64`. */
+/** Only keys are encoded. `Uint8Array.toBase64` is too new for the browsers of other people's pages. */
 export function encodeBase64(bytes: Uint8Array): string {
   let text = '';
   for (const byte of bytes) text += String.fromCharCode(byte);

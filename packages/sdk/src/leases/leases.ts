@@ -1,4 +1,4 @@
-import { type Clock, deferred } from '@muster/base';
+import type { Clock } from '@muster/base';
 import { idToHex, type LeaseResource } from '@muster/contract';
 import { type Duration, durationMs } from '../core/duration.ts';
 import { MusterError } from '../core/errors.ts';
@@ -60,7 +60,7 @@ async function grant(options: LeasesOptions, ttl: Duration, callOptions: CallOpt
   const { restClient, keepAlive } = options;
   const { id, ttlMs, sentAtMs } = await requestLease(options, ttl, callOptions);
   const session = new LeaseSession(ttlMs, sentAtMs);
-  const lost = deferred<LossReason>();
+  const lost = Promise.withResolvers<LossReason>();
   const controller = new AbortController();
   const onLost = (reason: LossReason) => {
     lost.resolve(reason);

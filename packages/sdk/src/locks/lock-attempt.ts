@@ -1,4 +1,4 @@
-import { type Clock, type Deferred, deferred, type Timer, waitAtMost } from '@muster/base';
+import { type Clock, type Timer, waitAtMost } from '@muster/base';
 import { MusterError, toMusterError } from '../core/errors.ts';
 import type { Logger } from '../core/events.ts';
 import { CALL_TIMEOUT_MS, LOCK_CALL_MS, LOCK_RELEASE_MS, LOCK_WATCH_AFTER_MS } from '../core/limits.ts';
@@ -45,11 +45,11 @@ export class LockAttempt implements Lock {
   readonly #contender: Contender;
   readonly #deadlineMs: number;
   readonly #session: LockSession;
-  readonly #outcome: Deferred<Outcome> = deferred();
+  readonly #outcome: PromiseWithResolvers<Outcome> = Promise.withResolvers();
   readonly #held = new AbortController();
   /** Aborts this attempt's requests and watches. */
   readonly #over = new AbortController();
-  readonly #ended: Deferred<void> = deferred();
+  readonly #ended: PromiseWithResolvers<void> = Promise.withResolvers();
   /** Ends the wait, or starts the watch once the lock is held. */
   #timer: Timer | undefined;
   #isWatched = false;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { deferred, Prng, sleep } from '@muster/base';
+import { Prng, sleep } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { type Answer, FakeTransport, settle } from '../../test/fake-transport.ts';
 import { Endpoints } from '../transport/endpoints.ts';
@@ -40,7 +40,7 @@ async function holding(t: TestContext, frozen: string, work: (clock: ManualClock
   await settle();
   let isRevoked = false;
   transport.respond = ({ url, method }) => {
-    if (frozen.includes(new URL(url).hostname)) return deferred<Answer>().promise;
+    if (frozen.includes(new URL(url).hostname)) return Promise.withResolvers<Answer>().promise;
     isRevoked ||= method === 'DELETE';
     return { status: 204 };
   };
@@ -74,14 +74,14 @@ test('a lock that could not be released is reported', async (t) => {
   assert.deepEqual((await unreachable.close()).warnings, [
     'Muster: the lock job was not released, so others may have to wait for its ttl of 15 s: no member answered within 3 s',
   ]);
-  const stubborn = await holding(t, '', () => deferred<void>().promise);
+  const stubborn = await holding(t, '', () => Promise.withResolvers<void>().promise);
   const { isRevoked, warnings } = await stubborn.close();
   assert.equal(isRevoked, false);
   assert.match(warnings.join(), /^Muster: the lock job was not released.*: its function .* `signal`/);
 });
 
 test('closing just as the lease for a lock arrives does not wait for the holder of that lock', async (t) => {
-  t.mock.method(LockStore.prototype, 'enter', () => deferred<never>().promise);
+  t.mock.method(LockStore.prototype, 'enter', () => Promise.withResolvers<never>().promise);
   for (let steps = 0; steps < 60; steps++) {
     const { manager } = setup();
     const ended: string[] = [];
@@ -123,7 +123,7 @@ async function endOfLock(t: TestContext, work: Work): Promise<string> {
   const world = setup();
   const call = createLocks(world.manager).lock('job', async (lock) => {
     world.transport.respond = ({ method }) =>
-      method === 'DELETE' ? { status: 204 } : deferred<Answer>().promise;
+      method === 'DELETE' ? { status: 204 } : Promise.withResolvers<Answer>().promise;
     await work(world, lock);
     return 'done';
   });
@@ -131,7 +131,11 @@ async function endOfLock(t: TestContext, work: Work): Promise<string> {
 }
 
 test('a call fails if its lock was lost before its function returned', async (t) => {
-  const deleted = t.mock.method(LockStore.prototype, 'untilDeleted', () => deferred<void>().promise);
+  const deleted = t.mock.method(
+    LockStore.prototype,
+    'untilDeleted',
+    () => Promise.withResolvers<void>().promise,
+  );
   const outlastTtl: Work = ({ clock }) => clock.advance(16_000);
   assert.equal(await endOfLock(t, outlastTtl), 'LOCK_LOST');
 
@@ -150,7 +154,7 @@ test('a call fails if its lock was lost before its function returned', async (t)
 });
 
 test('a call keeps its result if the lock was given up in time, and always its own error', async (t) => {
-  t.mock.method(LockStore.prototype, 'untilDeleted', () => deferred<void>().promise);
+  t.mock.method(LockStore.prototype, 'untilDeleted', () => Promise.withResolvers<void>().promise);
   const releaseEarly: Work = async ({ clock }, lock) => {
     await lock.release();
     clock.advance(16_000);

@@ -1,5 +1,4 @@
 /** The subscriptions behind the hooks. Unlike `discover` and `watch`, they outlast a refusal, and recover from it. */
-import { deferred } from '@muster/base';
 import type { KvEvent, KvItem } from '@muster/contract';
 import { ConfigFeed, type ConfigValue } from '../config/config-feed.ts';
 import { parseConfigArguments, warnOfRounding } from '../config/live-config.ts';
@@ -56,7 +55,7 @@ export function keySource(key: string): Open<Entry<RawValue> | null> {
     let data: Entry<RawValue> | null | undefined;
     let cause: string | undefined = '';
     let error: MusterError | undefined;
-    const answered = deferred<void>();
+    const answered = Promise.withResolvers<void>();
     const subscription: Subscription<KvItem, KvEvent> = new Subscription(
       { ...parts, selection: { kv: { key } }, shape: KV_SHAPE, snapshot: true, keepItems: false },
       {
@@ -103,7 +102,7 @@ export function configSource(given: string | readonly string[]): Open<ConfigValu
     let data: ConfigValue | undefined;
     let cause: string | undefined = '';
     let error: MusterError | undefined;
-    const answered = deferred<void>();
+    const answered = Promise.withResolvers<void>();
     const feed = new ConfigFeed(
       connection,
       { names, ...(ns && { ns }) },

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deferred, Prng } from '@muster/base';
+import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import type { KvEvent } from '@muster/contract';
 import { type Answer, FakeTransport, settle } from '../../test/fake-transport.ts';
@@ -182,7 +182,7 @@ test('a health check that returns no health counts as critical', async () => {
 
 test('an instance that takes more than a second to say how it is is registered meanwhile', async () => {
   const { registry, pass, setHealth } = setup();
-  const slow = deferred<'critical'>();
+  const slow = Promise.withResolvers<'critical'>();
   setHealth(slow.promise);
   await pass(800);
   assert.equal(registry.puts.length, 0);
@@ -214,7 +214,7 @@ test('an instance is starting until its check first passes, which it notices wit
 test('a health check that hangs is critical after a ttl, and is asked again once it has answered', async () => {
   const { registry, pass, setHealth } = setup();
   await pass(1_000);
-  const hanging = deferred<'passing'>();
+  const hanging = Promise.withResolvers<'passing'>();
   setHealth(hanging.promise);
   await pass(18_000);
   assert.equal(registry.puts.at(-1)?.health, 'passing');
@@ -354,7 +354,7 @@ test('leaving deletes what is registered under the present lease, and nothing pu
 test('a put without an answer is given up on leaving, and what it may do late is deleted again', async () => {
   const { registry, pass, reconciler } = setup();
   await pass(1_000);
-  registry.put = () => deferred<Answer>().promise;
+  registry.put = () => Promise.withResolvers<Answer>().promise;
   const drained = assert.rejects(reconciler.change({ status: 'draining' }), /closed/);
   const left = reconciler.leave();
   await pass(1_500);

@@ -1,4 +1,4 @@
-import { backoffDelayMs, type Chance, type Clock, type Deferred, deferred, type Timer } from '@muster/base';
+import { backoffDelayMs, type Chance, type Clock, type Timer } from '@muster/base';
 import {
   DEFAULT_NAMESPACE,
   INSTANCE_HEALTHS,
@@ -78,7 +78,7 @@ export type Desired = {
   readonly healthIntervalMs?: number;
 };
 
-type Waiter = { readonly version: number; readonly done: Deferred<void> };
+type Waiter = { readonly version: number; readonly done: PromiseWithResolvers<void> };
 
 /** Connects a `RegistrationSession`, which makes the decisions, to requests, timers, the keep-alive manager and a watch. */
 export class Reconciler {
@@ -87,7 +87,7 @@ export class Reconciler {
   /** The error of the last put, or `undefined` if it succeeded. */
   lastError: MusterError | undefined;
   /** Resolves when the registry has accepted or denied the watch of the key, or the instance has left. */
-  readonly watched: Deferred<void> = deferred();
+  readonly watched: PromiseWithResolvers<void> = Promise.withResolvers();
   /** The connection that watches the instance's key, from the first put on. A permanent instance has none. */
   declare connection: Connection | undefined;
   /** Whether leaving keeps the instance in the registry. */
@@ -109,7 +109,7 @@ export class Reconciler {
   #isStarting: boolean | undefined;
   /** The registry repeats its warning with every put. */
   #warning: string | undefined;
-  #left: Deferred<void> | undefined;
+  #left: PromiseWithResolvers<void> | undefined;
 
   constructor(desired: Desired, options: RegistrarOptions) {
     this.name = desired.name;
@@ -151,7 +151,7 @@ export class Reconciler {
   /** Resolves at the next confirmation that covers all changes so far. Rejects on a refusal, or if the instance leaves first. */
   nextConfirmation(): Promise<void> {
     if (this.#left) return Promise.reject(closedError('the registration'));
-    const done = deferred<void>();
+    const done = Promise.withResolvers<void>();
     this.#waiters.push({ version: this.#session.version, done });
     return done.promise;
   }
@@ -164,7 +164,7 @@ export class Reconciler {
   /** Deregisters for good. It never rejects: if the registry does not respond within `timeoutMs`, the lease expires instead. */
   leave(timeoutMs = DEREGISTER_TIMEOUT_MS): Promise<void> {
     if (!this.#left) {
-      this.#left = deferred();
+      this.#left = Promise.withResolvers();
       for (const timer of [this.#healthTimer, this.#firstTimer, this.#watchTimer])
         if (timer) this.#options.clock.cancel(timer);
       this.#watch?.close();

@@ -1,4 +1,4 @@
-import { type Clock, type Deferred, deferred } from '@muster/base';
+import type { Clock } from '@muster/base';
 import type { InstanceFilter, Routing, ServiceEvent, Instance as WireInstance } from '@muster/contract';
 import { instanceIdentity } from '@muster/services';
 import { abortable } from '../core/abort.ts';
@@ -143,7 +143,7 @@ export class LiveServiceView implements InternalView {
   readonly #live = new Map<string, Instance>();
   readonly #changes = new Listeners<Diff>();
   readonly #staleness = new Listeners<Stale>();
-  readonly #ready: Deferred<void> = deferred();
+  readonly #ready: PromiseWithResolvers<void> = Promise.withResolvers();
   readonly #subscription: Subscription<WireInstance, ServiceEvent>;
   /** These cache `all` and `instances` until the next change. */
   #all: readonly Instance[] | undefined;

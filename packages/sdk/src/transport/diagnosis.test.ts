@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deferred, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { type Answer, FakeTransport, settle } from '../../test/fake-transport.ts';
 import { explainTo } from '../browser/network-errors.ts';
@@ -88,7 +88,7 @@ test('what keeps a call waiting is told in words, with its code and what mends i
 
 test('a member that stands still is told from one that is away', async () => {
   const transport = new FakeTransport();
-  transport.respond = () => deferred<Answer>().promise;
+  transport.respond = () => Promise.withResolvers<Answer>().promise;
   const clock = new ManualClock();
   const symptoms = { endpoint: 'http://a:1', lastFailure: undefined, error: undefined };
   const told = diagnose(symptoms, transport, clock, explainFailure);
@@ -97,7 +97,9 @@ test('a member that stands still is told from one that is away', async () => {
   assert.match((await told).cause, /^does not answer within 1 s \(ETIMEDOUT\)$/);
 
   transport.respond = ({ url }) =>
-    url.endsWith('/version') ? { status: 200, body: { etcdserver: '3.7.4' } } : deferred<Answer>().promise;
+    url.endsWith('/version')
+      ? { status: 200, body: { etcdserver: '3.7.4' } }
+      : Promise.withResolvers<Answer>().promise;
   const toldOfStore = diagnose(symptoms, transport, clock, explainFailure);
   await settle();
   clock.advance(1_000);

@@ -106,8 +106,7 @@ function endpointsAt(urls: readonly string[]): readonly Endpoint[] {
 function endpointUrl(text: string): string {
   const trimmed = String(text).trim();
   const full = trimmed.includes('://') ? trimmed : `http://${trimmed}`;
-  // Early releases of Node 20 lack `URL.parse`.
-  const url = URL.canParse(full) ? new URL(full) : undefined;
+  const url = URL.parse(full);
   if (!url || !/^https?:$/.test(url.protocol)) {
     throw new MusterError(
       'BAD_REQUEST',

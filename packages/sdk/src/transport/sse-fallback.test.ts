@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deferred } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import type { ClientFrame, ServerFrame } from '@muster/contract';
 import { FakeTransport, settle } from '../../test/fake-transport.ts';
@@ -165,7 +164,7 @@ test('a proxy that never answers an upgrade is not waited for', async () => {
 
 test('a member that was frozen while the socket opened is not taken for a proxy', async () => {
   const { clock, transport, told, open } = setup();
-  const thawed = deferred<typeof STATUS>();
+  const thawed = Promise.withResolvers<typeof STATUS>();
   transport.respond = () => thawed.promise;
   const { opened, heard } = open();
   clock.advance(4_000);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deferred, Prng } from '@muster/base';
+import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import type { ClientFrame } from '@muster/contract';
 import { FakeTransport, settle } from '../../test/fake-transport.ts';
@@ -141,7 +141,7 @@ test('a watch that ends with a rotated token resumes, although the socket has th
 });
 
 test('a token without times is used until it is refused, and all who need the next share one call', async () => {
-  const next = deferred<string>();
+  const next = Promise.withResolvers<string>();
   const { client, transport, view, pass, expire, shown, calls } = setup((n) =>
     n === 1 ? 'a.1' : next.promise,
   );
@@ -223,7 +223,7 @@ for (const [fault, supply] of [
 }
 
 test('an answer after minutes, as when a person logs in, is used at once', async () => {
-  const login = deferred<string>();
+  const login = Promise.withResolvers<string>();
   const { client, transport, pass, shown, calls } = setup((n) =>
     n === 1 ? login.promise : new Promise(() => {}),
   );

@@ -1,4 +1,4 @@
-import { backoffDelayMs, type Chance, type Clock, type Deferred, deferred, type Timer } from '@muster/base';
+import { backoffDelayMs, type Chance, type Clock, type Timer } from '@muster/base';
 import { MusterError, type MusterErrorCode, toMusterError } from '../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../core/events.ts';
 import { TOKEN_BACKOFF, TOKEN_PATIENCE, TOKEN_WAIT_MS, TOKEN_YOUNG_MS } from '../core/limits.ts';
@@ -78,7 +78,7 @@ class TokenRenewer implements Tokens {
   #dueMs = 0;
   #timer: Timer | undefined;
   /** The newest call of the function, until it has answered. */
-  #call: Deferred<string> | undefined;
+  #call: PromiseWithResolvers<string> | undefined;
   #callTimer: Timer | undefined;
   #calls = 0;
   /** Why the last call brought no token. */
@@ -145,7 +145,7 @@ class TokenRenewer implements Tokens {
   #ask(): void {
     const { firstMs, maxMs } = TOKEN_PATIENCE;
     // In a page that was frozen, the previous call may still have waiters.
-    const call = this.#call ?? deferred<string>();
+    const call = this.#call ?? Promise.withResolvers<string>();
     this.#endCall();
     call.promise.catch(() => {});
     this.#call = call;

@@ -1,4 +1,3 @@
-import { type Deferred, deferred } from '@muster/base';
 import type { ClusterState, SubFrame } from '@muster/contract';
 import { closedError } from '../core/errors.ts';
 import { Listeners, type Off } from '../core/events.ts';
@@ -18,7 +17,7 @@ export interface ClusterView extends AsyncDisposable {
 export class LiveClusterView implements ClusterView, Subscriber {
   readonly #attachment: Attachment;
   readonly #listeners = new Listeners<ClusterState>();
-  readonly #answered: Deferred<void> = deferred();
+  readonly #answered: PromiseWithResolvers<void> = Promise.withResolvers();
   /** Resolves with the first response. */
   readonly answered = this.#answered.promise;
   state: ClusterState | undefined;

@@ -1,4 +1,4 @@
-import { type Clock, type Deferred, deferred, onAbort } from '@muster/base';
+import { type Clock, onAbort } from '@muster/base';
 import type { KvEvent, KvItem, KvSelection } from '@muster/contract';
 import { abortedError, closedError, MusterError } from '../core/errors.ts';
 import type { Off } from '../core/events.ts';
@@ -138,11 +138,11 @@ export class KvWatch<T> implements Watch<T> {
   readonly #subscription: Subscription<KvItem, KvEvent>;
   readonly #codec: Codec<T>;
   readonly #queue: WaitingBatch[] = [];
-  readonly #ready: Deferred<Cursor> = deferred();
+  readonly #ready: PromiseWithResolvers<Cursor> = Promise.withResolvers();
   readonly #offAbort: Off;
   #taken: WaitingBatch | undefined;
   #cursor: Position | undefined;
-  #wake: Deferred<void> | undefined;
+  #wake: PromiseWithResolvers<void> | undefined;
   #ended: { readonly error: MusterError | undefined } | undefined;
 
   constructor(selector: WatchSelector, options: WatchOptions<T>, context: WatchContext) {
@@ -201,7 +201,7 @@ export class KvWatch<T> implements Watch<T> {
           if (this.#ended.error) throw this.#ended.error;
           return;
         } else {
-          this.#wake = deferred();
+          this.#wake = Promise.withResolvers();
           await this.#wake.promise;
         }
       }

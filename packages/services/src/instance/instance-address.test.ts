@@ -98,7 +98,7 @@ test('a password is exposed unless it has TLS or stays on this machine', () => {
 });
 
 test('a plain host is recognised as wildcard or loopback without a URL parser', (t) => {
-  const parser = t.mock.method(globalThis, 'URL');
+  const parser = t.mock.method(URL, 'parse');
   const wildcard = ['0.0.0.0', 'http://0.0.0.0:80/'];
   const loopback = ['127.1.2.3', 'localhost', 'https://a.localhost', 'http://127.0.0.1:8080'];
   const all = [...wildcard, ...loopback, '10.0.0.0', 'localhost.example', 'http://a:127/'];

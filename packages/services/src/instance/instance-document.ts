@@ -17,7 +17,6 @@ import {
   idToHex,
   isOriginName,
   KvError,
-  parseAnyNames,
   parseExactJson,
   passedBound,
   writeJson,
@@ -115,7 +114,7 @@ export function withMembers(
   members: { readonly [Name in keyof StoredInstance]?: StoredInstance[Name] | undefined },
   changedBy?: Author,
 ): Uint8Array {
-  const parse = hasInexactNumber(value) ? parseExactJson : parseAnyNames;
+  const parse = hasInexactNumber(value) ? parseExactJson : JSON.parse;
   const own = parse(utf8TextOrUndefined(value) as string) as object;
   const changed = utf8(writeJson({ ...own, ...members, changedBy }));
   if (!passedBound(changed, DOCUMENT_BOUNDS)) return changed;
@@ -163,7 +162,7 @@ function documentText(value: Uint8Array): string | undefined {
 function parsedObject(value: Uint8Array): Record<string, unknown> | undefined {
   const text = documentText(value);
   if (text === undefined) return undefined;
-  const parsed = orElse(() => parseAnyNames(replaceLoneSurrogates(text)), undefined);
+  const parsed = orElse(() => JSON.parse(replaceLoneSurrogates(text)), undefined);
   return isObject(parsed) ? parsed : undefined;
 }
 

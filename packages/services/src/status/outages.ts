@@ -1,5 +1,4 @@
 /** Reads from a service's events what its present instances cannot tell. All lists of events have the newest first. */
-import { groupBy } from '@muster/base';
 import type { RegistryEvent, ServiceSummary } from '@muster/contract';
 
 /** Whether the events of a service can change or explain its state. */
@@ -40,7 +39,7 @@ function endsServing({ type, to = '' }: RegistryEvent): boolean {
  * instance that fell sick and expired later counts from when it fell sick.
  */
 export function findOutageStart(events: readonly RegistryEvent[]): RegistryEvent | undefined {
-  const starts = [...groupBy(events, ({ instance = '' }) => instance).values()].flatMap((own) => {
+  const starts = [...Map.groupBy(events, ({ instance = '' }) => instance).values()].flatMap((own) => {
     const served = own.findIndex((event) => !endsServing(event));
     return (served < 0 ? own.at(-1) : own[served - 1]) ?? [];
   });

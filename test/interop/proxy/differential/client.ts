@@ -5,7 +5,6 @@ import { Agent, request } from 'node:http';
 import { type ClientHttp2Session, connect as connectHttp2, constants } from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import type { Readable, Writable } from 'node:stream';
-import { deferred } from '@muster/base';
 import { pairHeaders } from '@muster/calls';
 import { PING } from '../../../support/http2-frames.ts';
 import type { Case, Fields } from './cases.ts';
@@ -131,7 +130,7 @@ export class Client {
     const head = given.isUnframed ? Object.fromEntries(pairHeaders(headers)) : headers;
     const upload = request({ method, path, headers: head, agent: this.#agent, maxHeaderSize: 2 ** 17 });
     if (given.isUnframed) upload.useChunkedEncodingByDefault = false;
-    const response = deferred<Readable | undefined>();
+    const response = Promise.withResolvers<Readable | undefined>();
     upload.addTrailers(trailers as [string, string][]);
     upload.flushHeaders();
     upload.on('error', () => response.resolve(undefined));
@@ -170,7 +169,7 @@ export class Client {
       endStream: hasLength && size === 0,
       waitForTrailers: trailers.length > 0,
     });
-    const response = deferred<Readable | undefined>();
+    const response = Promise.withResolvers<Readable | undefined>();
     const close = () => {
       if (stream.rstCode) seen.reset = String(stream.rstCode);
       response.resolve(undefined);

@@ -2,7 +2,6 @@
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { create, toBinary } from '@bufbuild/protobuf';
-import { deferred } from '@muster/base';
 import { WatchRequestSchema } from '../../../../packages/etcd/src/gen/rpc_pb.js';
 import { textFrame, upgrade } from '../watchers.ts';
 import { answerParent } from './clients.ts';
@@ -66,7 +65,7 @@ const { greeting, request, ready } = {
 
 const buffer = Buffer.alloc(64 * 1024);
 /** The change that is under way: the text by which it is recognised, and when each subscriber read that. */
-let awaited = { mark: ready, arrivals: [] as number[], all: deferred<void>() };
+let awaited = { mark: ready, arrivals: [] as number[], all: Promise.withResolvers<void>() };
 
 function subscribe(): Promise<Socket> {
   return new Promise((resolve) => {
@@ -120,7 +119,11 @@ answerParent(async () => {
   for (let i = 0; i < WARM_UP + changes; i++) {
     await sleep(PAUSE_MS);
     const id = `instance-${1000 + i}`;
-    awaited = { mark: protocol === 'json' ? btoa(PREFIX + id) : id, arrivals: [], all: deferred() };
+    awaited = {
+      mark: protocol === 'json' ? btoa(PREFIX + id) : id,
+      arrivals: [],
+      all: Promise.withResolvers(),
+    };
     const sentMs = performance.now();
     const [revision] = await Promise.all([register(id), awaited.all.promise]);
     if (i >= WARM_UP) delays.push(...awaited.arrivals.map((atMs) => atMs - sentMs));

@@ -1,5 +1,4 @@
 /** The store of the cluster, which is the model of etcd, and the imperfect way on which each server reaches it. */
-import { groupBy } from '@muster/base';
 import { ERRORS, KvError } from '@muster/contract';
 import type { EtcdApi, Event, RequestOp, ResponseHeader, WatchResponse } from '@muster/kv';
 import { EtcdModel } from '../../../suites/model/etcd-model.ts';
@@ -124,7 +123,7 @@ export class SimStore {
     const model = new Model(this.#world.createClock(0, () => true));
     model.epoch = `epoch${this.generation}`;
 
-    for (const events of groupBy(history, ({ kv }) => kv.modRevision).values())
+    for (const events of Map.groupBy(history, ({ kv }) => kv.modRevision).values())
       void model.txn({ compare: [], success: events.map(toOperation), failure: [] });
 
     const everything = { key: new Uint8Array([0]), rangeEnd: new Uint8Array([0]), startRevision: 1 };

@@ -1,4 +1,3 @@
-import { deferred } from '@muster/base';
 import type {
   CheckResult,
   Ending,
@@ -44,9 +43,9 @@ export class SimulatedProgram implements Program, Probe {
   onSignal = (_: Signal) => {};
 
   readonly #world: World;
-  readonly #exit = deferred<Ending>();
+  readonly #exit = Promise.withResolvers<Ending>();
   readonly exited = this.#exit.promise;
-  readonly #firstAnswer = deferred<CheckResult>();
+  readonly #firstAnswer = Promise.withResolvers<CheckResult>();
   #hasWrapper: boolean;
 
   constructor(world: World, version: Version, launch: Launch, listing: SimulatedListing) {

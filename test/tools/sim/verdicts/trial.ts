@@ -1,5 +1,5 @@
 /** One trial of a configuration in simulated traffic. The choice of instances and the verdicts are real. */
-import { groupBy, runSteps } from '@muster/base';
+import { runSteps } from '@muster/base';
 import type { Instance } from '@muster/contract';
 import { countPeers, rankInstances, toQuestion } from '../../../../packages/configs/src/harm/choice.ts';
 import type { TrialVerdict } from '../../../../packages/configs/src/harm/trial.ts';
@@ -86,7 +86,7 @@ export class TrialSimulation {
     const { servers, source, clock } = this.traffic;
     const question = { ...SERVICE, by: 'instance', fromMs: 0, points: false } as const;
     const parts = servers.flatMap(({ table }) => runSteps(table.read(question)));
-    const traffic = [...groupBy(parts, ({ label }) => label)].map(([instance, own]) => ({
+    const traffic = [...Map.groupBy(parts, ({ label }) => label)].map(([instance, own]) => ({
       instance,
       ...own.reduce((total, part) => total.add(part), new Counters()).summarize(),
       ...Object.assign({}, ...own.map(({ symptoms }) => symptoms)),

@@ -2,7 +2,6 @@
 
 import { readdir, readFile, realpath, stat } from 'node:fs/promises';
 import { extname, join, parse } from 'node:path';
-import { groupBy } from '@muster/base';
 import {
   type ConfigFormat,
   DEFAULT_NAMESPACE,
@@ -163,7 +162,7 @@ function nameEntries(entries: readonly Entry[]): Entry[] {
     toStem(entry)
       .slice(entry.path.length > 1 ? 1 : 0)
       .join('/');
-  const namesakes = groupBy(entries, toName);
+  const namesakes = Map.groupBy(entries, toName);
 
   return entries.map((entry) => {
     const differs = ({ file }: Entry) => extname(file).toLowerCase() !== extname(entry.file).toLowerCase();

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { connect, isIP } from 'node:net';
-import { groupBy, Prng, utf8TextOrUndefined, withBrackets } from '@muster/base';
+import { Prng, utf8TextOrUndefined, withBrackets } from '@muster/base';
 import { hostAndPort, isLocal, KvError } from '@muster/contract';
 import { decodeInstance, instanceOfKey, isServing, Origins } from '@muster/services';
 import { SCAN_LIMITS, scan } from '@muster/store-access';
@@ -35,7 +35,7 @@ export const checkInstances: Check = async (survey) => {
   const isOneMachine = [...urls, ...survey.endpoints.map(({ url }) => url)].every(isLocal);
   const isHidden = ({ host }: Target) => !isOneMachine && isLocal(host);
   const listening = targets.filter((target) => target.mustListen && !isHidden(target));
-  const addresses = [...groupBy(listening, ({ host, port }) => `${host} ${port}`).values()];
+  const addresses = [...Map.groupBy(listening, ({ host, port }) => `${host} ${port}`).values()];
   // They are tried from the end, so that an unreachable network of imported instances leaves time for the others.
   const sample = new Prng(randomUUID())
     .shuffle(addresses)
@@ -143,7 +143,7 @@ function reportByService(
   what: string,
   remedy: string,
 ): Remark[] {
-  const services = [...groupBy(targets, ({ service, origin }) => (origin ? `~${origin}` : service))].sort(
+  const services = [...Map.groupBy(targets, ({ service, origin }) => (origin ? `~${origin}` : service))].sort(
     ([a], [b]) => (a < b ? -1 : 1),
   );
   const problems = services.slice(0, SERVICES_MAX).map(([, all]) => {

@@ -1,4 +1,4 @@
-import { groupBy, printable, rawBytes, toSpan } from '@muster/base';
+import { printable, rawBytes, toSpan } from '@muster/base';
 import { CONFIG_HEADS_PREFIX, GrpcCode, KvError } from '@muster/contract';
 import type { KeyValue, RequestOp } from '@muster/kv';
 import { SCAN_LIMITS, scan } from '@muster/store-access';
@@ -138,7 +138,7 @@ async function follow(mirror: Mirror, prefix: string, startRevision: number): Pr
     ))
       mirror.warn(`Warning: the configuration ${layer} has changed, and is not copied\n`);
 
-    for (const committed of groupBy(message.batch.events, ({ kv }) => kv.modRevision).values()) {
+    for (const committed of Map.groupBy(message.batch.events, ({ kv }) => kv.modRevision).values()) {
       const events = keepLastPerKey(committed).filter(({ kv }) => isCopied(mirror.rename(kv.key)));
       for (let i = 0; i < events.length; i += mirror.opsMax) {
         const part = events.slice(i, i + mirror.opsMax);

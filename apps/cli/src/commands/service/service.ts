@@ -1,4 +1,4 @@
-import { groupBy, withBrackets } from '@muster/base';
+import { withBrackets } from '@muster/base';
 import {
   DEFAULT_NAMESPACE,
   type Instance,
@@ -118,7 +118,7 @@ export function tabulateServices(instances: readonly Instance[]): View {
   const hasCritical = instances.some((instance) => instance.check || instance.health === 'critical');
   const hasDown = instances.some((instance) => instance.status === 'down');
   const hasRemote = instances.some((instance) => instance.cluster);
-  const rows = [...groupBy(instances, (instance) => instance.service)].map(([name, all]) => {
+  const rows = [...Map.groupBy(instances, (instance) => instance.service)].map(([name, all]) => {
     const own = all.filter((instance) => !instance.cluster);
     const remote = hasRemote && { remote: all.length - own.length };
     const count = (status: string) => own.filter((instance) => instance.status === status).length;

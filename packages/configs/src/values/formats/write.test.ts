@@ -3,7 +3,6 @@ import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 import { parseEnv } from 'node:util';
 import { orElse } from '@muster/base';
-import { parseAnyNames } from '@muster/contract';
 import { fc } from '../../../../../test/support/fast-check.ts';
 import { awkwardObject, awkwardStrings, awkwardText } from '../../../test/values.ts';
 import { parseConfig } from '../parse.ts';
@@ -41,8 +40,8 @@ for (const [format, values] of [
     const property = fc.property(values, async (value) => {
       const json = JSON.stringify(value);
       assert.deepEqual(
-        parseAnyNames(await parseConfig(format, `# may be empty\n${writeConfig(format, json)}`)),
-        parseAnyNames(json),
+        JSON.parse(await parseConfig(format, `# may be empty\n${writeConfig(format, json)}`)),
+        JSON.parse(json),
       );
     });
     await fc.assert(property, { numRuns: 500, examples: [[{ ['k'.repeat(2000)]: 'v' }]] });
@@ -62,7 +61,7 @@ test('what is written as .env is the same for Muster, Node and sh', async () => 
   const printed = execFileSync('sh', { input: `${file}${print}`, encoding: 'utf8', timeout: 30_000 });
   assert.deepEqual(printed.split('\0').slice(0, -1), Object.values(variables));
   assert.deepEqual({ ...parseEnv(file) }, variables);
-  assert.deepEqual(parseAnyNames(await parseConfig('env', file)), variables);
+  assert.deepEqual(JSON.parse(await parseConfig('env', file)), variables);
 });
 
 test('what a format cannot hold is refused with its field', () => {

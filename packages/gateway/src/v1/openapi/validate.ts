@@ -1,7 +1,7 @@
 /** Validates requests against the OpenAPI document. */
 import { assert, isObject, type Steps } from '@muster/base';
-import { type JsonBody, KvError, parseAnyNames, parseJsonBody, passedBound } from '@muster/contract';
-import { checkValue, DOCUMENT_BOUNDS, INSTANCE_FILTERS, NAME_FIELDS } from '@muster/services';
+import { type JsonBody, KvError, parseJsonBody } from '@muster/contract';
+import { checkValue, INSTANCE_FILTERS, NAME_FIELDS } from '@muster/services';
 import type { ErrorObject, ValidateFunction } from 'ajv/dist/2020.js';
 import { badRequest, type Violation } from '../../http/problem-details.ts';
 import { VALIDATORS } from '../gen/validators.ts';
@@ -104,7 +104,7 @@ export class OperationValidator {
   *jsonBody(bytes: Uint8Array, contentType: string | undefined): Steps<JsonBody> {
     if (bytes.length === 0 && !this.operation.bodyRequired) return { value: undefined, parts: 0 };
     const validate = this.findBodyValidator(contentType);
-    const body = yield* parseJsonBody(bytes, (text) => parseJson(text, bytes));
+    const body = yield* parseJsonBody(bytes);
     yield;
     validate(body.value);
     return body;
@@ -175,12 +175,6 @@ function getParameterCheck(parameter: Parameter): Check {
     checkValue(field, NAME_FIELDS[field], value, where);
     return NO_ERRORS;
   };
-}
-
-function parseJson(text: string, bytes: Uint8Array): unknown {
-  // Only instances have names that the client chooses and that are not kept as text.
-  const isCareful = text.includes('\\') && !passedBound(bytes, DOCUMENT_BOUNDS);
-  return isCareful ? parseAnyNames(text) : JSON.parse(text);
 }
 
 export function mediaType(contentType = ''): string {

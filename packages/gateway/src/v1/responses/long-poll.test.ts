@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
-import { deferred, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { collectGarbage } from '../../../../../test/support/garbage.ts';
 import { until } from '../../../../../test/support/until.ts';
@@ -258,7 +258,7 @@ async function pollWithSlowHistory(t: TestContext, written: string) {
   const since = (await ask('/v1/kv/k')).headers.get('x-store-cursor');
   await put(ask, written, 'new');
   const watch = api.watch.bind(api);
-  const slow = deferred<void>();
+  const slow = Promise.withResolvers<void>();
   t.mock.method(api, 'watch', (...args: Parameters<typeof watch>) => {
     const started = slow.promise.then(() => watch(...args));
     const later = (call: 'cancel' | 'resume' | 'requestProgress') => () =>
@@ -327,7 +327,7 @@ test('a waiting poll is not charged for the listing that it has read and dropped
     args[1]?.caller?.hold?.(200_000);
     return range(...args);
   });
-  const watched = deferred<void>();
+  const watched = Promise.withResolvers<void>();
   t.mock.method(api, 'watch', (...args: Parameters<typeof watch>) => {
     watched.resolve();
     return watch(...args);

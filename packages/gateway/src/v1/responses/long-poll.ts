@@ -1,6 +1,6 @@
 /** Conditional GET, optionally as a long poll that waits for a change. */
 
-import { deferred, onAbort, type Timer } from '@muster/base';
+import { onAbort, type Timer } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions, ResponseHeader, WatchHandle, WatchResponse } from '@muster/kv';
 import { toCancelError } from '@muster/store-access';
@@ -202,7 +202,7 @@ class NextChange {
         this.#handle = this.#watch(0);
         continue;
       }
-      const { promise, resolve } = deferred<void>();
+      const { promise, resolve } = Promise.withResolvers<void>();
       this.#wake = resolve;
       await promise;
     }

@@ -10,8 +10,7 @@ export function encodeOnce(
   format: string,
   encode: (members: string) => Buffer,
 ): Buffer {
-  const known = encodings.get(instruction) ?? new Map<string, Buffer>();
-  encodings.set(instruction, known);
+  const known = encodings.getOrInsertComputed(instruction, () => new Map<string, Buffer>());
 
   const encoded = known.get(format) ?? encode(formatMembers(instruction));
   known.set(format, encoded);

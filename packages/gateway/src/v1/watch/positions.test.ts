@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deferred } from '@muster/base';
 import { ERRORS, type StreamFrame } from '@muster/contract';
 import type { EtcdApi, WatchSink } from '@muster/kv';
 import type { StoreApi } from '../../../../kv/test/store-api.ts';
@@ -105,7 +104,7 @@ test("a gap names the store's revision, although etcd's protocol omits it from a
 
 test('a watch that a new epoch ends says so, and a long poll gets the new state', async () => {
   const sinks: WatchSink[] = [];
-  const started = [deferred<void>(), deferred<void>()];
+  const started = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   const { api, ask } = testV1({
     wrap: (store) =>
       new Proxy(store, {
@@ -133,7 +132,7 @@ test('a watch that a new epoch ends says so, and a long poll gets the new state'
 test('a stream has the writes that follow its 200, even if its watch is slow to begin', async (t) => {
   const { api, ask } = testV1();
   const watch = api.watch.bind(api);
-  const written = deferred<void>();
+  const written = Promise.withResolvers<void>();
   t.mock.method(api, 'watch', (...args: Parameters<typeof watch>) => {
     const handle = written.promise.then(() => watch(...args));
     return { cancel: () => void handle.then((one) => one.cancel()), resume() {}, requestProgress() {} };

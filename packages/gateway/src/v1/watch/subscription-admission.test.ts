@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LIMITS } from '@muster/admission';
-import { deferred } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import type { KvError } from '@muster/contract';
 import { SubscriptionAdmission } from './subscription-admission.ts';
@@ -16,7 +15,7 @@ test('subscriptions begin as others have begun, not for clients that have left, 
   const delays: unknown[] = [];
   const subscribe = (i: number) => {
     const client = { address: `10.0.${i >> 8}.${i & 255}`, connection: {}, aborted: i === concurrency };
-    const { promise, resolve: finish } = deferred<void>();
+    const { promise, resolve: finish } = Promise.withResolvers<void>();
     admission
       .run(client, () => {
         begun.push({ i, finish });

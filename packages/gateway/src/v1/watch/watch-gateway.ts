@@ -2,7 +2,6 @@
 
 import type { IncomingMessage } from 'node:http';
 import { LIMITS, Limiter } from '@muster/admission';
-import { type Deferred, deferred } from '@muster/base';
 import { CloseCode, KvError, type ServerFrame } from '@muster/contract';
 import type { WebSocket } from 'ws';
 import { listAccepted } from '../../http/accept.ts';
@@ -34,7 +33,7 @@ export class WatchGateway {
   readonly #sessions = new Set<WsSession>();
   /** Maps each stream to the function that removes it from the observers. */
   readonly #streams = new Map<HttpWatch, (isLost: boolean) => void>();
-  #draining: Deferred<void> | undefined;
+  #draining: PromiseWithResolvers<void> | undefined;
 
   constructor(context: V1Context, cluster: ClusterWatch, renewals: RenewalBatcher) {
     this.#context = context;
@@ -126,7 +125,7 @@ export class WatchGateway {
    */
   drain(withinMs = this.#context.limits.goawayJitterMs): Promise<void> {
     if (this.#draining) return this.#draining.promise;
-    this.#draining = deferred();
+    this.#draining = Promise.withResolvers();
     const { clock, prng } = this.#context;
     for (const session of this.#sessions) session.goaway(withinMs);
     for (const stream of this.#streams.keys()) {

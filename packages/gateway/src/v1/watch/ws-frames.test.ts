@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
-import { deferred } from '@muster/base';
 import type { EtcdApi } from '@muster/kv';
 import { countParses, nested } from '../../../test/parses.ts';
 import { GOOD, tokenApi } from '../../../test/token-api.ts';
@@ -18,7 +17,7 @@ test('a frame of very many levels is refused without being parsed', async (t) =>
 });
 
 test('an auth frame before the welcome applies only to the frames after it', async (t) => {
-  const welcome = deferred<void>();
+  const welcome = Promise.withResolvers<void>();
   const wrap = (store: EtcdApi): EtcdApi => {
     const api = tokenApi(store);
     const status: EtcdApi['status'] = (options) => welcome.promise.then(() => api.status(options));

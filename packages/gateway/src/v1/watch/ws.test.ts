@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, test } from 'node:test';
-import { deferred, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
 import { CloseCode, KvError, type ServerFrame, type ServiceEvent } from '@muster/contract';
 import { WebSocket } from 'ws';
 import { StoppedClock } from '../../../../../test/support/stopped-clock.ts';
@@ -290,7 +290,7 @@ test('bookmarks move idle cursors, and never past what a slow subscription was s
 test('a request for progress is forgotten when the server ends its subscription', async (t) => {
   const server = await serve();
   const watcher = await Watcher.open(server.port);
-  const read = deferred<never>();
+  const read = Promise.withResolvers<never>();
   const range = t.mock.method(server.api, 'range', () => read.promise);
   watcher.send({ t: 'sub', id: 'a', sel: kv('k'), snapshot: true });
   watcher.send({ t: 'progress', id: 'a' });

@@ -1,5 +1,4 @@
 /** The instances that one server is registered as. It decides for which of them a request counts, and under which operation. */
-import { groupBy } from '@muster/base';
 import { MISDIRECTED, SERVICE_HEADER } from '@muster/calls';
 import { isGrpcType } from './answer.ts';
 import { isFromChecker } from './business.ts';
@@ -64,7 +63,7 @@ export class ServerInstances {
 
   #arrange(): void {
     const all = [...this.#all];
-    const byService = groupBy(all, ({ prefix }) => prefix);
+    const byService = Map.groupBy(all, ({ prefix }) => prefix);
     this.#counting = Array.from(byService.values(), ([first]) => first as CountedInstance);
     // The root is business even if a check asks for it.
     this.#checkPaths = all.map(({ checkPath = '/' }) => checkPath).filter((path) => path !== '/');

@@ -1,5 +1,5 @@
-import { deferred, sleep } from '@muster/base';
-import { type AnswerFrame, type ConfigSelection, parseAnyNames } from '@muster/contract';
+import { sleep } from '@muster/base';
+import type { AnswerFrame, ConfigSelection } from '@muster/contract';
 import type { Client } from '../../client.ts';
 import type { ConfigStep, ConfigValue } from '../../config/config-feed.ts';
 import { readEarlierValues } from '../../config/earlier-values.ts';
@@ -57,7 +57,7 @@ const fits = (fields: Answer['fields']): fields is readonly string[] =>
  * steps that come meanwhile only the last one waits, together with the take before it if it is an offer.
  */
 export class ConfigReader<T> {
-  readonly #started = deferred<LiveConfig<T>>();
+  readonly #started = Promise.withResolvers<LiveConfig<T>>();
   /** Resolves when a value is in use. After a rejection the reader is closed. */
   readonly started = this.#started.promise;
   readonly #options: ReaderOptions<T>;
@@ -129,9 +129,7 @@ export class ConfigReader<T> {
   }
 
   #onFailed(error: MusterError): void {
-    // A registry that is too old counts as one that is away.
-    const hasValue = this.#config.source ?? (error.code === 'NOT_CAPABLE' && this.#saved);
-    if (error.code === 'CLOSED' || !hasValue) return this.close(error);
+    if (error.code === 'CLOSED' || !this.#config.source) return this.close(error);
     if (error.message === this.#refusal) return;
 
     this.#refusal = error.message;
@@ -264,7 +262,7 @@ export class ConfigReader<T> {
   async #check({ text }: ConfigValue): Promise<Verdict<T>> {
     let written: unknown;
     try {
-      written = text === undefined ? undefined : parseAnyNames(text);
+      written = text === undefined ? undefined : JSON.parse(text);
     } catch {
       // Only a cache that somebody has edited holds such a text.
       return { reason: 'it is not JSON', fields: [] };

@@ -2,7 +2,7 @@
 
 import type { Server } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
-import { deferred, withBrackets } from '@muster/base';
+import { withBrackets } from '@muster/base';
 import { isWildcard } from '@muster/contract';
 import { abortable } from '../../core/abort.ts';
 import { MusterError } from '../../core/errors.ts';
@@ -162,7 +162,7 @@ function dropNeedless(server: Server): void {
 
 /** Unlike `events.once`, this leaves the server's `error` event to the application. */
 async function untilListening(server: Server, signal: AbortSignal | undefined): Promise<void> {
-  const { promise, resolve } = deferred<void>();
+  const { promise, resolve } = Promise.withResolvers<void>();
   server.on('listening', resolve);
   await abortable(promise, signal).finally(() => server.off('listening', resolve));
 }

@@ -1,4 +1,4 @@
-import { deferred, sleep, waitAtMost } from '@muster/base';
+import { sleep, waitAtMost } from '@muster/base';
 import { DEFAULT_FINISH_MS } from '@muster/calls/finish';
 import { abortable } from '../../core/abort.ts';
 import { type Duration, durationMs } from '../../core/duration.ts';
@@ -97,8 +97,8 @@ export class GracefulShutdown {
   readonly #settings: ShutdownSettings;
   readonly #server: AppServer | undefined;
   readonly #warn: (text: string) => void;
-  readonly #drained = deferred<void>();
-  readonly #deregistering = deferred<void>();
+  readonly #drained = Promise.withResolvers<void>();
+  readonly #deregistering = Promise.withResolvers<void>();
   /** When the requests in flight begin their overtime, unless `finish` is given. It is set when the shutdown begins. */
   #endMs: number | undefined;
   #stopped: Promise<void> | undefined;

@@ -3,7 +3,6 @@ import type { Server as HttpServer, IncomingHttpHeaders, IncomingMessage, Server
 import type { ServerHttp2Session, ServerHttp2Stream } from 'node:http2';
 import type { Server, Socket } from 'node:net';
 import { setImmediate as nextIteration } from 'node:timers/promises';
-import { deferred } from '@muster/base';
 import { GOING_AWAY, STREAMS_MS } from '@muster/calls';
 import { resetSocket } from '@muster/calls/finish';
 import { BACKLOG_MS, HANG_UP_MS, IDLE_CHECK_MS, IDLE_LINGER_MS } from '../../core/limits.ts';
@@ -115,7 +114,7 @@ export class OpenConnections {
     this.#isEnding = true;
     await this.#acceptBacklog();
     const sinceMs = performance.now();
-    const closed = deferred<void>();
+    const closed = Promise.withResolvers<void>();
     this.#close(() => closed.resolve());
     let endedMs = Number.POSITIVE_INFINITY;
     let hasCut = false;

@@ -1,5 +1,5 @@
 /** One host of the service, with its cache and one process of `musterd run` or `musterd up` at a time. */
-import { type Clock, deferred } from '@muster/base';
+import type { Clock } from '@muster/base';
 import {
   type Command,
   type ConfigFolder,
@@ -209,7 +209,7 @@ export class Machine {
 
   /** A command without a duration hangs. */
   #run(durationMs: number | undefined, outcome: Fault | undefined): Command {
-    const fault = deferred<Fault | undefined>();
+    const fault = Promise.withResolvers<Fault | undefined>();
     const command = { fault: fault.promise, cancel: () => void this.commands.delete(command) };
     this.commands.add(command);
     if (durationMs !== undefined)

@@ -1,5 +1,4 @@
 /** The registry's side of configurations: values, rollouts, and the lock by which hosts take turns. */
-import { deferred } from '@muster/base';
 import type {
   ConfigAnswer,
   ConfigSubscription,
@@ -126,7 +125,7 @@ export class SimulatedStore {
   }
 
   takeTurn(): Turn {
-    const granted = deferred<readonly FailedAttempt[]>();
+    const granted = Promise.withResolvers<readonly FailedAttempt[]>();
     const grant = () => void this.#registry.serve().then(() => granted.resolve([...this.#failedAttempts]));
     if (this.#queue.push(grant) === 1) grant();
 

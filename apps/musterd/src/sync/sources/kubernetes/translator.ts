@@ -114,8 +114,11 @@ export class Translator {
   }
 
   #touch(key: string): KnownService {
-    const entry = this.#entries.get(key) ?? { key, slices: new Map(), instances: new Map() };
-    this.#entries.set(key, entry);
+    const entry = this.#entries.getOrInsertComputed(key, () => ({
+      key,
+      slices: new Map(),
+      instances: new Map(),
+    }));
     this.#dueAtMs.set(entry, 0);
     return entry;
   }

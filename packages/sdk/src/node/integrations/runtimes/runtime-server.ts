@@ -1,6 +1,5 @@
 /** Presents a server of `Bun.serve` or `Deno.serve` as one of `node:net`, so that it is registered and drained alike. */
 import { EventEmitter } from 'node:events';
-import { deferred } from '@muster/base';
 import type { BoundAddress } from '../../registration/app-server.ts';
 
 export class ServerAdapter extends EventEmitter {
@@ -8,7 +7,7 @@ export class ServerAdapter extends EventEmitter {
   readonly address: () => BoundAddress | string;
   readonly #stop: () => Promise<void>;
   readonly #cut: () => void;
-  readonly #abandoned = deferred<void>();
+  readonly #abandoned = Promise.withResolvers<void>();
   #stopped: Promise<void> | undefined;
 
   constructor(address: BoundAddress | string, stop: () => Promise<void>, cut = () => {}) {
