@@ -1,6 +1,7 @@
 /** Stand-alone gateways as processes. */
 import { Child } from './child.ts';
 import { GATEWAY } from './programs.ts';
+import { getSecretsKeyFile } from './secrets-key.ts';
 
 type GatewayProcess = {
   readonly url: string;
@@ -30,7 +31,9 @@ export function makeGateway(
     },
     log: () => child?.output ?? '',
     start: async () => {
-      child = new Child(program.path, args, { env: program.env });
+      child = new Child(program.path, args, {
+        env: { MUSTER_GATEWAY_SECRETS_KEY_FILE: getSecretsKeyFile(), ...program.env },
+      });
       await child.ready(async () => {
         const response = await fetch(`${url}/health`);
         if (response.status !== 200) throw new Error(await response.text());

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { atExit, temporaryDirectory } from './at-exit.ts';
 import { freePorts } from './ports.ts';
 import { SERVER } from './programs.ts';
+import { getSecretsKeyFile } from './secrets-key.ts';
 import { until } from './until.ts';
 
 const READY = 'ready to serve client requests';
@@ -65,7 +66,7 @@ export async function startMuster(
       dataDir: join(dir, name),
       initialCluster,
       flags: [...(options.flags ?? []), ...(options.listFlags?.(i) ?? [])],
-      env: options.env ?? {},
+      env: { MUSTER_SECRETS_KEY_FILE: getSecretsKeyFile(), ...options.env },
       under: options.under ?? [],
       server: options.server ?? SERVER,
     }),

@@ -8,6 +8,7 @@ import { openGatewayPort } from '@muster/daemon/gateway-port';
 import { failStart } from '@muster/daemon/lifecycle';
 import type { Logger } from '@muster/daemon/logger';
 import { logLoweredLimits } from '@muster/daemon/lowered-limits';
+import { openKeyFile } from '@muster/daemon/secrets-key-file';
 import { MUSTER_COMMIT, MUSTER_VERSION } from '@muster/daemon/version';
 import { actAs, Identities, Metrics, withScopedRecipes } from '@muster/gateway';
 import { ClientPort, TlsIdentity } from '@muster/http-server';
@@ -50,6 +51,11 @@ export async function startGateway(values: FlagValues, log: Logger) {
   const assembly = await assembleServer(runtime, {
     role: 'gateway',
     tlsPorts: { client: tls },
+    keyFile: openKeyFile(
+      { server: `the gateway at ${peerPort.entry.address}`, path: runtime.policy.secretsKeyFile },
+      clock,
+      log,
+    ),
     store,
     serverCalls: { authenticate: issuers.authenticate },
     issuers,

@@ -3,6 +3,7 @@ import type { ConfigLayer, ConfigRollout, ConfigRolloutPatch } from '@muster/con
 import { dropByteOrderMark, KvError, unless } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { type Registry, Session } from '@muster/registry';
+import { Encryption } from './encryption/encryption.ts';
 import { Harm } from './harm/harm.ts';
 import type { TrialEvaluator } from './harm/trial.ts';
 import { PlainKeyKeeper } from './plain-keys/plain-keys.ts';
@@ -79,6 +80,8 @@ export class Configs {
   readonly outcomes = new Map(['promoted', 'refused', 'rolled-back', 'replaced'].map((state) => [state, 0]));
   /** Parses, merges and compares, on other threads. */
   readonly worker: ConfigWorker;
+  /** Keeps all stored secrets under the newest key. */
+  readonly encryption: Encryption;
   readonly #parts: StoreParts;
   readonly #plainKeys: PlainKeyKeeper;
   readonly #queries: ConfigQueries;
@@ -98,7 +101,7 @@ export class Configs {
     requiresLogin,
   }: ConfigsOptions) {
     const store = new OwnStore(new Session(registry.session.context, undefined, REMEDY));
-    const texts = new Texts(store);
+    const texts = new Texts(store, registry.secretKeys);
     this.worker = worker;
     this.table = new ConfigTable(store);
     this.values = new MergedValues(this.table, texts, worker);
@@ -110,6 +113,7 @@ export class Configs {
 
     const { table, values, writer, access } = this;
     this.#parts = { store, texts, table, values, writer, access, worker };
+    this.encryption = new Encryption(this.#parts, registry.secretKeys);
     this.#plainKeys = new PlainKeyKeeper(this.#parts, (name, error) => this.readers.endWaiting(name, error));
     this.#queries = new ConfigQueries(this.#parts, this.#plainKeys);
 
@@ -157,6 +161,7 @@ export class Configs {
     this.table.follow(signal);
     this.#plainKeys.follow(signal);
     void maintain(this.#parts, signal);
+    void this.encryption.run(isElected, signal);
   }
 
   /** Call this when a gateway has gone, so that changes wait for its readers to find another server. */

@@ -104,6 +104,24 @@ test('28890b87: layers, lanes, texts, secrets and deletions keep their values an
   assert.deepEqual(await listTexts(server, 'gone'), ['1 promoted 1', '2 promoted deleted']);
 });
 
+test('28890b87: a secret is encrypted, loses its hashes and the names of its fields, and stays the same to its clients', async () => {
+  const server = await open('28890b87');
+  await server.cluster.run(5000);
+  const stored = JSON.stringify(await server.keys('/'));
+  const hash = 'N_6zH_gqD0X5DeOHNfWJ8h';
+  for (const clear of ['PASSWORD', hash, 'LLi2V4ct5zWIUjIrOH6WwS', 'pgifbpJ--GRvn3CdFr-KK3']) {
+    assert.ok(JSON.stringify(server.rows).includes(clear), clear);
+    assert.ok(!stored.includes(clear), clear);
+  }
+
+  // Readers keep their tags, so none of them is restarted.
+  const { value } = await server.wait(server.configs.read({ names: ['db'], ns: 'default' }, OWN));
+  assert.equal(value.hash, hash);
+  await server.set('db', 'PASSWORD=new', { format: 'env' });
+  await server.wait(server.configs.rollback(toId('db'), undefined, {}, OWN));
+  assert.equal(await server.get('db'), '{"PASSWORD":"old"}');
+});
+
 test('28890b87: a plain key keeps the versions that it was given, and they continue when it is published', async () => {
   const server = await open('28890b87');
   const adopted = ['1 promoted {"on":1}', '2 promoted {"on":2}'];

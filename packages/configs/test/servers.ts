@@ -2,7 +2,7 @@
 import { toSpan, utf8, utf8Text } from '@muster/base';
 import type { ConfigFormat } from '@muster/contract';
 import type { CallOptions, EtcdApi } from '@muster/kv';
-import { Registry } from '@muster/registry';
+import { Registry, type RegistryOptions } from '@muster/registry';
 import type { LocalApi } from '../../member/src/index.ts';
 import { SimCluster, type SimMember } from '../../member/test/sim-cluster.ts';
 import { Configs, guardCopies, type LayerId, type WriteOptions } from '../src/index.ts';
@@ -24,6 +24,7 @@ export function startServer(
   m: SimMember,
   wrap = (api: EtcdApi): Partial<EtcdApi> => api,
   worker = inlineWorker,
+  options: Pick<RegistryOptions, 'keyFile' | 'queryPeers' | 'publicKey'> = {},
 ) {
   const store = m.api as LocalApi;
   const lines: object[] = [];
@@ -35,6 +36,7 @@ export function startServer(
     clock: m.clock,
     prng: cluster.prng,
     log: { debug() {}, info: note, warn: note },
+    ...options,
   });
   const configs: Configs = new Configs({
     registry,

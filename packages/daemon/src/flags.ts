@@ -20,6 +20,7 @@ import {
   parseNames,
   parsePositive,
   parsePositiveDuration,
+  parseText,
   parseUnsigned,
 } from './flag-values.ts';
 
@@ -89,6 +90,11 @@ export const CLIENT_FLAGS = {
     readSecretFile,
     '',
     'File with the random secret that signs scoped tokens. Give the same to all members. Gateways need it only in front of etcd, where certificates and OIDC tokens depend on it too.',
+  ),
+  'secrets-key-file': flag(
+    parseText,
+    '',
+    'File with the keys that encrypt secrets, one a line, as from `openssl rand -hex 32`. Give the same to all members and gateways, and keep a copy. A single member makes its own, secrets-key in its data directory.',
   ),
   cors: flag(
     parseOrigins,
@@ -160,6 +166,7 @@ export function readClientPolicy(values: ParsedFlags<typeof CLIENT_FLAGS>, liste
     clientBytes: values['max-client-bytes'] || defaultClientBytes(),
     allowsLanes: values['allow-lanes'],
     tokenSecret: values['token-secret-file'],
+    secretsKeyFile: values['secrets-key-file'] || undefined,
     tokenFiles: values['issuer-token-file'],
     history: {
       eventLimit: values['event-limit'],

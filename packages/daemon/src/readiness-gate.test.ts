@@ -17,6 +17,7 @@ const POLICY = {
   allowsLanes: false,
   tokenFiles: new Map(),
   tokenSecret: undefined,
+  secretsKeyFile: undefined,
   history: { ...HISTORY_LIMITS, eventLimit: 0 },
 };
 

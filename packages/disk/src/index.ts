@@ -8,7 +8,7 @@ export { DataDirLocked } from './data-dir/lock.ts';
 export { computeMemberId } from './data-dir/member-ids.ts';
 export { openSplitPeers, type SplitPeersFile } from './data-dir/split-peers.ts';
 export type { Done, DoneWith, Fs, FsFile, OpenMode } from './fs/fs.ts';
-export { isFull } from './fs/fs.ts';
+export { isFull, writeFileAtomic } from './fs/fs.ts';
 export { nodeFs } from './fs/node-fs.ts';
 export { type LmdbEngine, openEngine } from './lmdb/engine.ts';
 export { NameNotDurable } from './lmdb/store.ts';

@@ -1,3 +1,4 @@
+export { Keyring } from '@muster/store-access/keyring';
 export type { KnownService } from './cache/cached-service.ts';
 export type { ServiceCache, ServiceQuery, Subscription } from './cache/service-cache.ts';
 export { type GatewayEntry, Gateways } from './callers/gateways.ts';
@@ -19,6 +20,7 @@ export {
 export { writeLoginIds } from './revocation/login-ids.ts';
 export type { Registrants } from './revocation/revocations.ts';
 export type { RoutingTable } from './routing/routing-table.ts';
+export type { Encrypt, KeyFile, KeyFileContent, KeyInUse, SecretKeys } from './secrets/secret-keys.ts';
 export type { Precondition } from './store/conditions.ts';
 export type { Credentials } from './store/login.ts';
 export { describeUnknown, PeerQueries, type QueryPeers } from './store/peer-queries.ts';

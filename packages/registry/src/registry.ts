@@ -38,6 +38,7 @@ import { type Registrants, Revocations } from './revocation/revocations.ts';
 import { Rollouts } from './rollouts/rollouts.ts';
 import { RoutingTable } from './routing/routing-table.ts';
 import { RulesStore } from './routing/rules.ts';
+import { type KeyFile, SecretKeys } from './secrets/secret-keys.ts';
 import type { Precondition } from './store/conditions.ts';
 import { type CatalogQuery, checkAccess } from './store/instances.ts';
 import { PeerQueries } from './store/peer-queries.ts';
@@ -81,6 +82,8 @@ export type RegistryOptions = StoreOptions &
     readonly isMember?: boolean;
     /** Gateways ask a member for this key, by which they recognise it at their peer ports. */
     readonly publicKey?: string;
+    /** The keys of the secrets. Every real server has one. */
+    readonly keyFile?: KeyFile;
     /** The most rows of traffic for each ten seconds. With 0, callers send no reports. */
     readonly trafficRows?: number;
     /** Whether lanes are allowed in the namespaces that have no setting of their own. */
@@ -129,6 +132,8 @@ export class Registry {
   readonly revocations: Revocations;
   /** The questions that servers ask each other. */
   readonly peerQueries: PeerQueries;
+  /** Encrypts the secrets of configurations and checks. */
+  readonly secretKeys: SecretKeys;
   /** Calls the store with the server's own permissions. */
   readonly session: Session;
   /** Lets a call of `session` read the catalog, the events and the traffic. Through `context`, a gateway's call would lack its own login. */
@@ -151,17 +156,18 @@ export class Registry {
     this.routing = table;
     this.rules = new RulesStore(context, session, table);
     this.revocations = new Revocations(context, session, table);
-    this.#writer = buildWriter(context, options, this.revocations);
     this.cache = new ServiceCache(context, this, options);
     this.observers = new Observers(context.clock, limits.observers, options.users);
     const { trafficRows, ...eventLimits } = { ...HISTORY_LIMITS, ...options };
     this.traffic = new TrafficTable(context.clock, trafficRows);
     this.events = this.#events = new Events(context, options.ownApi ?? options.api, eventLimits);
     this.peerQueries = new PeerQueries(context.scheduler, options.queryPeers);
-    this.peerQueries.addSingle('publicKey', function* () {
+    const publicKeys = this.peerQueries.addSingle('publicKey', function* () {
       yield;
       return options.publicKey;
     });
+    this.secretKeys = new SecretKeys(session, this.peerQueries, publicKeys, options.keyFile);
+    this.#writer = buildWriter(context, options, this);
     const announce = (frame: TrialFrame) => this.observers.announceTrial(frame);
     const observations = new Observations(context.clock, this.traffic, announce);
     this.inquiry = new Inquiry(context.clock, observations, this.peerQueries);
@@ -442,7 +448,11 @@ export class Registry {
   }
 }
 
-function buildWriter(context: StoreContext, options: RegistryOptions, revocations: Revocations): Writer {
+function buildWriter(
+  context: StoreContext,
+  options: RegistryOptions,
+  { revocations, secretKeys }: Pick<Registry, 'revocations' | 'secretKeys'>,
+): Writer {
   const { log } = context;
   const { registrants, identifyAuthor: identify = async () => undefined } = options;
   return {
@@ -451,5 +461,6 @@ function buildWriter(context: StoreContext, options: RegistryOptions, revocation
     audit: new Audit({ log, identify }),
     logins: registrants && { registrants, noteLogin: (...args) => revocations.noteLogin(...args) },
     pruner: new OverridePruner(context),
+    secretKeys,
   };
 }

@@ -1,7 +1,6 @@
 /** Changes the settings of nginx and gunicorn under steady requests. */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
-import { dirname } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { orElse } from '@muster/base';
 import { logIn } from '../../suites/conformance/scoped-tokens/suite.ts';
@@ -183,12 +182,6 @@ function isPrivate(path: string): boolean {
   return (statSync(path).mode & 0o077) === 0;
 }
 
-/** Tells whether those who can enter `folder` get to `path`, because neither it nor a folder between them is private. */
-function isExposed(path: string, folder: string): boolean {
-  if (path === folder) return true;
-  return !isPrivate(path) && isExposed(dirname(path), folder);
-}
-
 /** Each host of the API has the file and the cache, and no other host has the secret. */
 function searchHosts(example: LiveSettings): void {
   const holders = example.listFiles().filter(holdsSecret);
@@ -203,17 +196,12 @@ function searchProject({ project }: LiveSettings): void {
   assert.deepEqual(listFilesBelow(project.cwd).filter(holdsSecret), []);
 }
 
-/** A member's data directory is private. The secret must also be safe in one that an operator has created for all to enter. */
+/** A member's data directory is private. The secret is in none of its files. */
 async function searchMemberData(dataDir: string): Promise<void> {
   assert.ok(isPrivate(dataDir), dataDir);
 
-  // The search is repeated if the member has yet to write the secret, or removes a file meanwhile.
-  const exposed = await until(() => {
-    const holders = listFilesBelow(dataDir).filter(holdsSecret);
-    assert.notDeepEqual(holders, []);
-    return holders.filter((path) => isExposed(path, dataDir));
-  });
-  assert.deepEqual(exposed, []);
+  // The search is repeated if the member removes a file meanwhile.
+  assert.deepEqual(await until(() => listFilesBelow(dataDir).filter(holdsSecret)), []);
 }
 
 async function searchForSecret(example: LiveSettings): Promise<void> {

@@ -155,7 +155,7 @@ describe('checks that the registry runs', { concurrency: true }, () => {
     const as = (user: string, args: string[], input = '') =>
       ctl([etcd.url], [`--user=${user}:secret`, ...args], input);
     const [plainPort, ...ports] = await freePorts(4);
-    const plain = makeGateway(plainPort as number, [etcd.url]);
+    const plain = makeGateway(plainPort as number, [etcd.url], ['--token-user=root:secret']);
     t.after(() => plain.stop('SIGKILL'));
     await plain.start();
     const apply = (user: string, file = server.file) =>

@@ -106,7 +106,7 @@ async function startProject(options: ServeOptions, { say, loadProxy }: Host) {
     const running = { pid: process.pid, urls: plans.map(({ url }) => url), proxyPort };
     // Write the note early, so that programs starting now wait for this registry instead of trying port 2379.
     project.write(running);
-    const members = start(plans, directory, ephemeral, say, proxyPort);
+    const members = start(plans, line, directory, ephemeral, say, proxyPort);
     const { over, ...control } = supervise(members, say, () => {
       // Write it again: a second `musterd` may have overwritten it meanwhile.
       project.write(running);
@@ -124,6 +124,7 @@ async function startProject(options: ServeOptions, { say, loadProxy }: Host) {
 
 function start(
   plans: readonly MemberPlan[],
+  line: CommandLine,
   directory: string,
   isEphemeral: boolean,
   say: Host['say'],
@@ -131,11 +132,20 @@ function start(
 ): Member[] {
   // If this process is killed, the members remove the temporary directory.
   const removed = isEphemeral ? { MUSTERD_REMOVE: directory } : {};
-  const secretFile = join(directory, 'token-secret');
-  if (!existsSync(secretFile)) writeFileSync(secretFile, randomBytes(32).toString('hex'), { mode: 0o600 });
+  const ensureRandomFile = (name: string): string => {
+    const path = join(directory, name);
+    if (!existsSync(path))
+      writeFileSync(path, `${randomBytes(32).toString('hex')}\n`, { mode: 0o600, flush: true });
+    return path;
+  };
+  // A member whose data lies elsewhere keeps its key with that data.
+  const needsKeyFile = !line.given.has('secrets-key-file') && !line.given.has('data-dir');
   const own = [
     '--allow-lanes',
-    ...(process.env.MUSTER_TOKEN_SECRET_FILE ? [] : [`--token-secret-file=${secretFile}`]),
+    ...(process.env.MUSTER_TOKEN_SECRET_FILE
+      ? []
+      : [`--token-secret-file=${ensureRandomFile('token-secret')}`]),
+    ...(needsKeyFile ? [`--secrets-key-file=${ensureRandomFile('secrets-key')}`] : []),
   ];
   const env = { ...MALLOC_SETTINGS, ...process.env, ...removed };
   return plans.map(

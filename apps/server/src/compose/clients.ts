@@ -16,6 +16,7 @@ import type { MemberData } from './data.ts';
 import type { OpenMember } from './member.ts';
 import { ownMetrics } from './member-metrics.ts';
 import { createAskMembers, queryPeers } from './other-gateways.ts';
+import { openMemberKeyFile } from './secrets-key.ts';
 import type { Startup } from './startup.ts';
 
 export type Clients = Readonly<Awaited<ReturnType<typeof serveClients>>>;
@@ -33,6 +34,7 @@ export async function serveClients(startup: Startup, opened: OpenMember, ports: 
   const assembly = await assembleServer(runtime, {
     role: 'member',
     tlsPorts: ports,
+    keyFile: openMemberKeyFile(startup, member),
     store: local,
     serverCalls: { askMembers },
     issuers: memberIssuers(member, local, config.tokenSecret),

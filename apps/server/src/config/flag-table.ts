@@ -175,6 +175,7 @@ const SECURITY = {
   'client-crl-file': flag(parseText, '', 'Client certificates that are revoked.'),
   'client-cert-optional': asOwn(CLIENT_FLAGS['client-cert-optional']),
   'token-secret-file': asOwn(CLIENT_FLAGS['token-secret-file']),
+  'secrets-key-file': asOwn(CLIENT_FLAGS['secrets-key-file']),
   'issuer-token-file': asOwn(CLIENT_FLAGS['issuer-token-file']),
   'client-cert-allowed-cn': flag(parseNames, '', 'A client certificate must have one of these common names.'),
   'client-cert-allowed-hostname': flag(

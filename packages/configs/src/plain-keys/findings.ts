@@ -1,4 +1,5 @@
 /** What the servers have found in keys under `config/`, as versions that no client has asked for and that have no rollout. */
+import { hideDigests } from '../store/digests.ts';
 import { createChangeId } from '../store/drafts.ts';
 import type { Content } from '../store/edits.ts';
 import { toDefaultLayer } from '../store/layer-id.ts';
@@ -60,7 +61,7 @@ export class Findings {
     const { table, writer } = this.#parts;
     const id = toDefaultLayer(name);
     const { format, hash, sourceHash } = content ?? {};
-    const version: Version = {
+    const version = hideDigests({
       ...id,
       version: writer.findNextNumber(id),
       revision,
@@ -70,7 +71,7 @@ export class Findings {
       ...(content ? { format, hash, sourceHash } : { deleted: true }),
       ...(content && !fields.repeats && this.#addText(content)),
       ...fields,
-    };
+    });
     this.#versions.push(version);
     this.#bytes.record += Buffer.byteLength(JSON.stringify(version));
     return version;

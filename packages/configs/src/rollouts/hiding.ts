@@ -1,6 +1,6 @@
 /** Finds the higher layers that keep the fields of a change from running readers. It checks no permissions. */
 import { groupBy } from '@muster/base';
-import type { ConfigHiding } from '@muster/contract';
+import { type ConfigHiding, unless } from '@muster/contract';
 import { readHistory } from '../store/history.ts';
 import { type LayerId, listLayers, type Selection, toLayerId, toLayerKey } from '../store/layer-id.ts';
 import type { StoreParts } from '../store/parts.ts';
@@ -71,9 +71,14 @@ async function listHiding(
   const listStack = (reader: Reader): LayerId[] => listLayers(reader).filter(exists);
 
   const found: { readonly field: HiddenField; readonly readers: readonly Reader[] }[] = [];
-  for (const alike of groupBy(readers, (reader) => listStack(reader).map(toLayerKey).join()).values())
-    for (const field of await listHiddenFields(parts, editsByLayer, listStack(alike[0] as Reader)))
-      found.push({ field, readers: alike });
+  for (const alike of groupBy(readers, (reader) => listStack(reader).map(toLayerKey).join()).values()) {
+    // An elected server that lacks the key of a secret must not hold up the changes beneath it.
+    const fields = await unless(
+      'NOT_CAPABLE',
+      listHiddenFields(parts, editsByLayer, listStack(alike[0] as Reader)),
+    );
+    for (const field of fields ?? []) found.push({ field, readers: alike });
+  }
 
   const byLayer = [...groupBy(found, ({ field }) => toLayerKey(field.by)).values()];
   const hidings = byLayer.map((rows) => {

@@ -1,10 +1,11 @@
 /** Decides what an `apply` writes and deletes, and in which layers the store then still differs from its files. */
 import type { ConfigApply, ConfigDrift } from '@muster/contract';
 import type { RequestOp } from '@muster/kv';
+import { inheritTokens } from './digests.ts';
 import type { Edit } from './edits.ts';
 import { omitUndefined } from './history.ts';
 import { getScope, type LayerId, toConfigLayer, toLayerId, toLayerKey } from './layer-id.ts';
-import { cut, type OwnStore } from './own-store.ts';
+import { cut } from './own-store.ts';
 import { areOtherOwners, findProvenance, type Provenance } from './owners.ts';
 import type { StoreParts } from './parts.ts';
 import { putRecord, toLiveKey } from './records.ts';
@@ -29,8 +30,8 @@ const NAMES_PER_SLICE = 1000;
 
 /** Compares the files of one request with the table, which must be current. */
 export class ApplyPlanner {
+  readonly #parts: StoreParts;
   readonly #table: ConfigTable;
-  readonly #store: OwnStore;
   readonly #request: ApplyRequest;
   /** The parsed files, in the order of the request's. */
   readonly #files: readonly Edit[];
@@ -39,9 +40,9 @@ export class ApplyPlanner {
   readonly #scopes: ReadonlySet<string>;
   readonly #namespaces: ReadonlySet<string>;
 
-  constructor({ table, store }: StoreParts, request: ApplyRequest, files: readonly Edit[]) {
-    this.#table = table;
-    this.#store = store;
+  constructor(parts: StoreParts, request: ApplyRequest, files: readonly Edit[]) {
+    this.#parts = parts;
+    this.#table = parts.table;
     this.#request = request;
     this.#files = files;
     this.#keys = new Set(files.map(toLayerKey));
@@ -55,7 +56,8 @@ export class ApplyPlanner {
     const edits: Edit[] = [];
     const drift: ConfigDrift[] = [];
 
-    for (const [at, file] of this.#files.entries()) {
+    const files = await inheritTokens(this.#parts, this.#files);
+    for (const [at, file] of files.entries()) {
       const found = findProvenance(this.#table, file);
       const overwrites = this.#request.overwrite || this.#request.files[at]?.overwrite;
       const fate = !found || overwrites ? 'write' : await this.#decideFile(file, found, mayReadSecret);
@@ -131,7 +133,7 @@ export class ApplyPlanner {
     const found: Provenance[] = [];
     for (const names of cut(this.#table.listNames(), NAMES_PER_SLICE)) {
       found.push(...names.flatMap((name) => this.#listOfName(name)));
-      if (names.length === NAMES_PER_SLICE) await this.#store.pause();
+      if (names.length === NAMES_PER_SLICE) await this.#parts.store.pause();
     }
     return found;
   }

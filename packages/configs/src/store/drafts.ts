@@ -1,9 +1,10 @@
 /** Turns a client's edits into a change: it checks permissions, spreads secrecy, leaves out what is unchanged, and numbers the rest. */
 import type { Prng } from '@muster/base';
-import { type ConfigFields, KvError } from '@muster/contract';
+import { type ConfigFields, KvError, unless } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { OPEN_CHANGES_MAX } from '../progress/plan.ts';
 import type { Progress } from '../progress/progress.ts';
+import { hideDigests, inheritTokens } from './digests.ts';
 import { type Edit, loadContent } from './edits.ts';
 import { refuseExposedSecrets } from './exposure.ts';
 import { describeLayer, type LayerId, toLayerId, toLayerKey } from './layer-id.ts';
@@ -58,7 +59,7 @@ export class Drafter {
   /** Resolves with `undefined` if nothing would change. The table must be current. */
   async draft(): Promise<Draft | undefined> {
     const { table, writer } = this.#parts;
-    const asked = await this.#intent.listEdits();
+    const asked = await inheritTokens(this.#parts, await this.#intent.listEdits());
     await this.#pauseAfter(asked);
     const { edits, marked } = await this.#spreadSecrecy(asked);
     await this.#pauseAfter(edits);
@@ -170,7 +171,7 @@ export class Drafter {
     for (const some of cut(edits, LOADED_AT_ONCE)) {
       const fields = await Promise.all(some.map((edit) => this.#summarize(edit, charsMax)));
       for (const [at, edit] of some.entries())
-        layers.push({ ...this.#toVersion(edit, `${id}/${layers.length}`), fields: fields[at] });
+        layers.push({ ...hideDigests(this.#toVersion(edit, `${id}/${layers.length}`)), fields: fields[at] });
     }
 
     const startedAt = new Date(store.clock.wallMs()).toISOString();
@@ -184,7 +185,8 @@ export class Drafter {
 
   async #summarize(edit: Edit, charsMax: number): Promise<ConfigFields> {
     const { table, texts, worker } = this.#parts;
-    const before = await texts.loadLayers([table.getCurrent(edit)]);
+    // A secret whose key is lost can still be deleted.
+    const before = (await unless('NOT_CAPABLE', texts.loadLayers([table.getCurrent(edit)]))) ?? [];
     const after = edit.content ? [edit.content.json] : [];
     const shows = this.#isHidden(edit) ? 'existence' : edit.secret ? 'kinds' : 'values';
     return worker.run(this.#intent.call, 'summarize', before, after, { shows, charsMax });

@@ -44,6 +44,8 @@ export class LiveRecords {
   /** The marker's `modRevision`, or 0 if there is none. */
   markerRevision = 0;
   headCount = 0;
+  /** Whether a head or a change has named a secret. */
+  hasHadSecret = false;
   /** The layers by name and then by `getScope`. */
   readonly names = new Map<string, Map<string, Layer>>();
   readonly proposals = new Map<string, Stored<Proposal>>();
@@ -131,6 +133,7 @@ export class LiveRecords {
     const head = stored?.record.kept && toLayerKey(stored.record) === key ? placeHead(stored) : undefined;
     this.headCount += Number(head !== undefined) - Number(layer.head !== undefined);
     layer.head = head;
+    this.hasHadSecret ||= head?.current?.secret === true;
   }
 
   #takeProposal(id: string, stored: Stored<Proposal> | undefined): void {
@@ -143,6 +146,7 @@ export class LiveRecords {
     if (stored && Array.isArray(stored.record.layers))
       this.proposals.set(id, { ...stored, record: signVersions(stored.record) });
     else this.proposals.delete(id);
+    this.hasHadSecret ||= this.proposals.get(id)?.record.layers.some(({ secret }) => secret) === true;
   }
 
   #takeProgress(id: string, stored: Stored<Progress> | undefined): void {

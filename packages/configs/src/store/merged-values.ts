@@ -2,6 +2,7 @@ import { SizedCache } from '@muster/base';
 import { KvError, unless } from '@muster/contract';
 import { ConfigMistake, hasDocuments, hideNames, type StackedLayer, type Target } from '../values/index.ts';
 import type { ConfigWorker } from '../worker/config-worker.ts';
+import { isToken } from './digests.ts';
 import type { Selection } from './layer-id.ts';
 import type { Change, Version } from './records.ts';
 import type { ConfigTable } from './table.ts';
@@ -86,7 +87,7 @@ export class MergedValues {
 
     const isAsStored = layers.length === 1 && format === undefined && !hasDocuments(lowest);
     const { json, hash } = isAsStored
-      ? { json: lowest.json, hash: top.hash as string }
+      ? { json: lowest.json, hash: await this.#findHash(top, lowest.json) }
       : await this.#worker
           .run({ readersOf: top.name }, 'merge', stack, format)
           .catch(async (error) =>
@@ -116,6 +117,11 @@ export class MergedValues {
       () => hideNames(error),
       (ownError: unknown) => ownError,
     );
+  }
+
+  /** Readers name a value by its true hash, which the store lacks for a secret. */
+  #findHash({ name, hash = '' }: Version, json: string): string | Promise<string> {
+    return isToken(hash) ? this.#worker.run({ readersOf: name }, 'hashValue', json) : hash;
   }
 
   #refuse(key: string, layers: readonly Version[], error: unknown): never {

@@ -38,7 +38,7 @@ export type Version = LayerId &
     readonly purges?: true | undefined;
     readonly secret?: true | undefined;
     readonly format?: ConfigFormat | undefined;
-    /** Equal values have equal hashes, however they are written. A broken text that 1.0.0-rc.3 has kept has none. */
+    /** Equal values have equal hashes, however they are written. A secret has the tokens of `digests.ts` instead. A broken text that 1.0.0-rc.3 has kept has none. */
     readonly hash?: string | undefined;
     /** The hash of the format and the text as written. */
     readonly sourceHash?: string | undefined;

@@ -1,55 +1,43 @@
 /** The texts of versions. They never change, and are loaded when somebody needs them. */
-import { type Deferred, deferred, SizedCache, toSpan, utf8 } from '@muster/base';
+import { type Deferred, deferred, SizedCache, toSpan } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { KeyValue, RequestOp } from '@muster/kv';
+import type { SecretKeys } from '@muster/registry';
 import { hasDocuments, type Layer } from '../values/index.ts';
+import { joinChunks, listChunks, putText, type Text } from './chunks.ts';
 import { describeLayer } from './layer-id.ts';
 import type { OwnStore } from './own-store.ts';
-import { put, toTextsPrefix, type Version } from './records.ts';
+import { toTextsPrefix, type Version } from './records.ts';
 
-/** A version as it was written, and its value. */
-export type Text = { readonly source: string; readonly json: string };
+export type { Text };
 
 /** `label` is what a message calls the layer. */
 type LoadedLayer = Layer & { readonly label: string };
 
 const CACHE_CHARS = 32 * 1024 * 1024;
-const CHUNK_BYTES = 512 * 1024;
 /** The bounds of one read. */
 const BATCH = { texts: 100, bytes: 2 * 1024 * 1024 };
 /** An entry of a cache takes about this much besides its texts. */
 export const ENTRY_CHARS = 200;
 
-const BOM_KEEPING = new TextDecoder('utf-8', { ignoreBOM: true });
-
 type Load = { readonly version: Version; readonly loaded: Deferred<Text> };
-
-/** Returns the puts of a text, in chunks. The value is left out if it is the text itself. */
-export function putText(textId: string, { source, json }: Text): RequestOp[] {
-  const putChunks = (part: keyof Text, bytes: Uint8Array) =>
-    Array.from({ length: Math.max(1, Math.ceil(bytes.length / CHUNK_BYTES)) }, (_, at) =>
-      put(
-        utf8(`${toTextsPrefix(textId)}${part}.${String(at).padStart(3, '0')}`),
-        bytes.subarray(at * CHUNK_BYTES, (at + 1) * CHUNK_BYTES),
-      ),
-    );
-  return [...putChunks('source', utf8(source)), ...(json === source ? [] : putChunks('json', utf8(json)))];
-}
 
 export const measureText = ({ source, json }: Text): number =>
   Buffer.byteLength(source) + (json === source ? 0 : Buffer.byteLength(json));
 
 export class Texts {
   readonly #store: OwnStore;
+  readonly #keys: SecretKeys;
   readonly #cache = new SizedCache<Text>(CACHE_CHARS);
   /** The texts that are being read or wait for it, by their ids. */
   readonly #loads = new Map<string, Load>();
 
-  constructor(store: OwnStore) {
+  constructor(store: OwnStore, keys: SecretKeys) {
+    this.#keys = keys;
     this.#store = store;
   }
 
-  /** Rejects with READ_OVERTAKEN if the version has been dropped from its history. */
+  /** Rejects with READ_OVERTAKEN if the version has been dropped from its history, and with NOT_CAPABLE if this server cannot decrypt it. */
   load(version: Version): Text | Promise<Text> {
     const textId = version.textId as string;
     const known = this.#cache.get(textId) ?? this.#loads.get(textId)?.loaded.promise;
@@ -87,7 +75,18 @@ export class Texts {
     return [JSON.stringify(stack.map(({ source }) => source).join('\n'))];
   }
 
-  remember(textId: string, text: Text): void {
+  /** Resolves with the puts of the texts that these versions have in `drafted`. Those of secrets are encrypted, or it rejects. */
+  async planPuts(versions: readonly Version[], drafted: ReadonlyMap<string, Text>): Promise<RequestOp[]> {
+    const written = versions.filter(({ textId = '' }) => drafted.has(textId));
+    const encrypt = written.some(({ secret }) => secret) ? await this.#keys.getEncrypt() : undefined;
+    return written.flatMap((version) => {
+      const text = drafted.get(version.textId as string) as Text;
+      this.#remember(version.textId as string, text);
+      return putText(version, text, encrypt);
+    });
+  }
+
+  #remember(textId: string, text: Text): void {
     const chars = text.source.length + (text.json === text.source ? 0 : text.json.length);
     this.#cache.set(textId, text, ENTRY_CHARS + chars);
   }
@@ -118,25 +117,22 @@ export class Texts {
 
   #deliver({ version, loaded }: Load, kvs: readonly KeyValue[]): void {
     const textId = version.textId as string;
-    const text = decodeChunks(textId, kvs);
     this.#loads.delete(textId);
-    if (text) {
-      this.remember(textId, text);
+    try {
+      const text = this.#decode(version, kvs);
+      this.#remember(textId, text);
       loaded.resolve(text);
-      return;
+    } catch (error) {
+      loaded.reject(error);
     }
-
-    const detail = `version ${version.version} of ${describeLayer(version)} is no longer kept: try again`;
-    loaded.reject(new KvError('READ_OVERTAKEN', { detail }));
   }
-}
 
-function decodeChunks(textId: string, kvs: readonly KeyValue[]): Text | undefined {
-  const partAt = toTextsPrefix(textId).length;
-  const join = (part: keyof Text) => {
-    const chunks = kvs.filter(({ key }) => key[partAt] === part.charCodeAt(0)).map(({ value }) => value);
-    return chunks.length === 0 ? undefined : BOM_KEEPING.decode(Buffer.concat(chunks));
-  };
-  const source = join('source');
-  return source === undefined ? undefined : { source, json: join('json') ?? source };
+  #decode(version: Version, kvs: readonly KeyValue[]): Text {
+    const what = `version ${version.version} of ${describeLayer(version)}`;
+    const text = joinChunks(listChunks(version, kvs), ({ kv, isEncrypted, context }) =>
+      isEncrypted ? this.#keys.decrypt(kv.value, context, what) : kv.value,
+    );
+    if (text) return text;
+    throw new KvError('READ_OVERTAKEN', { detail: `${what} is no longer kept: try again` });
+  }
 }

@@ -25,7 +25,7 @@ import {
 } from './records.ts';
 import { planSettling } from './settle.ts';
 import { type ConfigTable, hasMoved } from './table.ts';
-import { putText, type Text, type Texts } from './texts.ts';
+import type { Text, Texts } from './texts.ts';
 
 /** The newest changes that are done are kept up to these bounds. One transaction drops only a few. */
 const KEPT = { changes: 1000, bytes: 16 * 1024 * 1024, droppedAtOnce: 5 };
@@ -149,7 +149,7 @@ export class ConfigWriter {
   async beginDryRun(draft: Draft): Promise<void> {
     const { id, layers } = draft.proposal;
     const record = requireFit(putRecord(toLiveKey('staging', id), { layers }), draft.proposal);
-    await this.#stage(id, this.#putTexts(draft), new Set());
+    await this.#stage(id, await this.#putTexts(draft), new Set());
     await this.amend(async () => [record]);
   }
 
@@ -235,7 +235,7 @@ export class ConfigWriter {
       compare: moves.flatMap(guardPromotion),
     };
     const record = draft ? putProposal(draft) : [];
-    const texts = draft && !staged.has(draft.proposal.id) ? this.#putTexts(draft) : [];
+    const texts = draft && !staged.has(draft.proposal.id) ? await this.#putTexts(draft) : [];
     const isSmall = pack([common, { ops: record }, ...texts]).length === 1;
 
     if (draft && !isSmall && texts.length > 0) {
@@ -261,9 +261,8 @@ export class ConfigWriter {
     return (await this.#send({ ...attempt, marker }, whole)) !== undefined;
   }
 
-  #putTexts({ texts }: Draft): Unit[] {
-    for (const [textId, text] of texts) this.#parts.texts.remember(textId, text);
-    return [...texts].flatMap(([textId, text]) => putText(textId, text).map(alone));
+  async #putTexts({ proposal, texts }: Draft): Promise<Unit[]> {
+    return (await this.#parts.texts.planPuts(proposal.layers, texts)).map(alone);
   }
 
   /** Writes texts ahead of their change. The key under `staging` lets any server delete them if the change never follows. */

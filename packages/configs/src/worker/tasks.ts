@@ -16,6 +16,7 @@ export const TASKS = {
   isJson: (text: string) => orElse(() => JSON.parse(text), undefined) !== undefined,
   parse,
   parseBinary,
+  hashValue,
   patch,
   merge,
   checkStacks,

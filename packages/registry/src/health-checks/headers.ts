@@ -2,7 +2,9 @@
 import { utf8 } from '@muster/base';
 import { unless } from '@muster/contract';
 import { CHECK_SECRETS_PREFIX } from '@muster/services';
+import { findKeyId } from '@muster/store-access/keyring';
 import type { Session } from '../election/session.ts';
+import type { SecretKeys } from '../secrets/secret-keys.ts';
 import { decodeSecrets } from '../store/check-secrets.ts';
 import type { Probe } from './prober.ts';
 import type { ProbeResult } from './results.ts';
@@ -17,14 +19,21 @@ const NOT_STORED: ProbeResult = {
 };
 
 /** Returns a probe that reads the headers each time, so a new secret applies at once. It rejects if the store does not answer. */
-export function withHeaders(session: Session, probe: Probe): Probe {
+export function withHeaders(session: Session, keys: SecretKeys, probe: Probe): Probe {
   return async (request) => {
     if (!request.secretsKey) return probe(request);
     const key = utf8(request.secretsKey);
     const found = await unless('PERMISSION_DENIED', session.range({ key }));
     if (!found) return NOT_PERMITTED;
     const [kv] = found.kvs;
-    const headers = kv && decodeSecrets(kv.value, request);
+    if (!kv) return NOT_STORED;
+
+    const keyId = findKeyId(kv.value);
+    if (keyId !== undefined && !keys.keyring.has(keyId))
+      return { health: 'unknown', reason: `not probed: ${keys.describeMissing(keyId)}` };
+
+    const clear = keyId === undefined ? kv.value : keys.keyring.decrypt(kv.value, request.secretsKey);
+    const headers = clear && decodeSecrets(clear, request);
     return headers ? probe({ ...request, check: { ...request.check, headers } }) : NOT_STORED;
   };
 }

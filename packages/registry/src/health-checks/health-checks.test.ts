@@ -61,7 +61,7 @@ function setup(t: TestContext) {
     const get = (_: unknown, method: keyof EtcdApi) =>
       changes[method] ?? (store as EtcdApi)[method]?.bind(store);
     const api = new Proxy({}, { get }) as EtcdApi;
-    const checks = new HealthChecks({ ...context, api }, { name, probe });
+    const checks = new HealthChecks({ ...context, api }, { name, probe, secretKeys: writer.secretKeys });
     t.after(() => Promise.all([checks.close(), run(2000)]));
     return checks;
   };
@@ -244,13 +244,15 @@ test("a check's headers are kept apart, go only where they were meant for, and e
   };
   const findHolders = async () =>
     (await store.range({ key: utf8('/'), rangeEnd: utf8('0') })).kvs
-      .filter(({ value }) => utf8Text(value).includes('s3cret'))
+      .filter(({ value }) => /s3cret|muster:aes-256-gcm/.test(utf8Text(value)))
       .map(({ key }) => utf8Text(key));
   const check = (key: string) => ({ http: '/', interval: '1s', headers: { key } });
   await register('a', { check: check('s3cret') });
   assert.deepEqual(await probed(), ['a s3cret']);
   assert.deepEqual((await shown('a')).check?.headers, { key: '(hidden)' });
   assert.deepEqual(await findHolders(), ['/muster-secrets/checks/default/db/a']);
+  const { kvs: stored } = await store.range({ key: utf8('/muster-secrets/checks/default/db/a') });
+  assert.doesNotMatch(utf8Text(stored[0]?.value ?? assert.fail()), /s3cret/);
   const { modRevision } = await shown('a');
   assert.equal((await register('a', { check: check('s3cret') })).modRevision, modRevision);
   assert.ok((await register('a', { check: check('s3cret 2') })).modRevision > modRevision);

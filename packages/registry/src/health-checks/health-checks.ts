@@ -5,6 +5,7 @@ import type { Compare } from '@muster/kv';
 import { PROBER_ELECTION } from '@muster/services';
 import { campaign } from '../election/election.ts';
 import { Session } from '../election/session.ts';
+import type { SecretKeys } from '../secrets/secret-keys.ts';
 import type { RegistryContext } from '../store/context.ts';
 import type { Credentials } from '../store/login.ts';
 import { CheckedInstances } from './checked-instances.ts';
@@ -19,6 +20,8 @@ type Options = {
   /** Names this server in the prober's key. */
   readonly name: string;
   readonly probe: Probe;
+  /** Decrypts the headers of checks. */
+  readonly secretKeys: SecretKeys;
   /** A stand-alone gateway needs these if the cluster has users. */
   readonly credentials?: Credentials | undefined;
 };
@@ -35,7 +38,7 @@ export class HealthChecks {
 
   constructor(context: RegistryContext, options: Options) {
     this.#session = new Session(context, options.credentials);
-    this.#options = { ...options, probe: withHeaders(this.#session, options.probe) };
+    this.#options = { ...options, probe: withHeaders(this.#session, options.secretKeys, options.probe) };
     const { signal } = this.#closed;
     const candidate = {
       election: PROBER_ELECTION,

@@ -10,6 +10,7 @@ import {
   type StoredInstance,
   toSecretsKey,
 } from '@muster/services';
+import type { SecretKeys } from '../secrets/secret-keys.ts';
 import { encodeSecrets, findDestination } from '../store/check-secrets.ts';
 import type { Change } from './compare-and-set.ts';
 
@@ -29,7 +30,11 @@ export async function planCheckKeys(
   const plan = { compare: [] as Compare[], writes: [] as KeyWrite[] };
   if (!stored.check) return plan;
   const { context, name, call } = change;
-  const add = async (what: string, key: Uint8Array, value: Uint8Array) => {
+  const add = async (
+    what: string,
+    key: Uint8Array,
+    toValue: (stored?: Uint8Array) => Promise<Uint8Array>,
+  ) => {
     const { kvs } = await context.api.range({ key }, call).catch((error) => {
       if (KvError.from(error).code !== 'PERMISSION_DENIED') throw error;
       const prefix = utf8Text(key).slice(0, -name.id.length);
@@ -37,15 +42,39 @@ export async function planCheckKeys(
       throw new KvError('PERMISSION_DENIED', { detail });
     });
     const [kv] = kvs;
+    const value = await toValue(kv?.value);
     plan.compare.push(ifModRevision(key, kv?.modRevision));
     if (kv?.lease !== lease || !equalBytes(kv.value, value))
       plan.writes.push({ type: 'put', put: { key, value, lease } });
   };
-  await add('a check', checkIndexKey(name), EMPTY_BYTES);
+  await add('a check', checkIndexKey(name), async () => EMPTY_BYTES);
   const destination = headers && findDestination(stored);
-  if (destination)
-    await add('a check with headers', utf8(toSecretsKey(change.key)), encodeSecrets(headers, destination));
+  if (!destination) return plan;
+
+  const key = toSecretsKey(change.key);
+  const clear = encodeSecrets(headers, destination);
+  await add('a check with headers', utf8(key), (held) =>
+    encryptHeaders(change.writer.secretKeys, key, clear, held),
+  );
   return plan;
+}
+
+/** Resolves with the value for `key`, which is the `stored` one if that has the same headers. */
+async function encryptHeaders(
+  keys: SecretKeys,
+  key: string,
+  clear: Uint8Array,
+  stored: Uint8Array | undefined,
+) {
+  if (stored && equalBytes(keys.keyring.decrypt(stored, key) ?? stored, clear)) return stored;
+
+  try {
+    return (await keys.getEncrypt())(clear, key);
+  } catch (error) {
+    // Services start during a rolling upgrade too. These headers are encrypted with all others when that has ended.
+    if (await keys.awaitsUpgrade()) return clear;
+    throw error;
+  }
 }
 
 /**

@@ -15,6 +15,7 @@ import type { Author, InstanceId } from '@muster/services';
 import { type ActStore, performAct, type StoreContext } from '@muster/store-access';
 import type { Audit } from '../events/audit.ts';
 import type { LoginOptions } from '../revocation/login-ids.ts';
+import type { SecretKeys } from '../secrets/secret-keys.ts';
 import { CAS_ATTEMPTS, type KeyRecord, type Precondition } from '../store/conditions.ts';
 import { conflict } from './errors.ts';
 import type { OverridePruner } from './override-pruner.ts';
@@ -29,6 +30,8 @@ export type Writer = {
   /** It is absent where no server tells logins apart. */
   readonly logins: LoginOptions | undefined;
   readonly pruner: OverridePruner;
+  /** Encrypts the headers of checks. */
+  readonly secretKeys: SecretKeys;
 };
 
 /** One client's change of one instance, whose key is `key`. */
