@@ -1,5 +1,6 @@
 export { Backups, openBackups } from './backup/backups.ts';
 export { type BackupInfo, editBackup, type Revisions, readRevisions } from './backup/offline.ts';
+export { peekBackup } from './backup/peek.ts';
 export { parseInitialCluster, restoreBackup } from './backup/restore.ts';
 export { backupStatus } from './backup/status.ts';
 export { type CopyDetection, detectCopy } from './data-dir/copy-detection.ts';

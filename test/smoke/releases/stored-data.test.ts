@@ -109,7 +109,7 @@ describe('the data of 1.0.0-rc.2', { concurrency: true }, () => {
         `--initial-cluster=${cluster}`,
         `--initial-advertise-peer-urls=${peerUrl}`,
       ];
-      await ctl('snapshot', 'restore', backup, `--data-dir=${dataDir}`, ...place);
+      await ctl('snapshot', 'restore', backup, '--keep-users', `--data-dir=${dataDir}`, ...place);
     });
     const root = await assertAllIsThere(member);
     const { header } = await root.call<{ header: { revision: string } }>('maintenance/status', {});

@@ -233,7 +233,7 @@ function safeInteger(value: bigint, what: string): number {
 }
 
 /** The inverse of `etcdRevisionKey`. */
-function parseRevisionKey(key: Uint8Array): Revision & { readonly deleted: boolean } {
+export function parseRevisionKey(key: Uint8Array): Revision & { readonly deleted: boolean } {
   const deleted = key.length === 18 && key[17] === 't'.charCodeAt(0);
   if ((key.length !== 17 && !deleted) || key[8] !== '_'.charCodeAt(0)) {
     throw new BackendDamaged(`"${hex(key)}" is not an etcd revision key`);

@@ -53,10 +53,12 @@ export async function editBackup(
   path: string,
   scratch: string,
   edit: (machine: StateMachine) => Promise<void>,
+  { skipHashCheck = false } = {},
 ): Promise<BackupInfo> {
   const copy = join(scratch, 'backup');
   await restoreBackup({
     snapshot: path,
+    skipHashCheck,
     dataDir: copy,
     name: 'copy',
     initialCluster: new Map([['copy', PEER_URLS]]),

@@ -22,6 +22,7 @@ import { describeReader, type Layer, toScopeFlags } from '../../print/config-wor
 import { errorText } from '../../process/failure.ts';
 import { readState } from '../access/apply.ts';
 import { listConfigs } from '../config/layer.ts';
+import { checkNewerValues } from './newer-values.ts';
 import { checkPlainKeys } from './plain-keys.ts';
 import { ask, type Check, findClient, type Remark, type Survey } from './survey.ts';
 
@@ -45,11 +46,6 @@ const TROUBLES = {
     remedy: (layer: string) =>
       `Let them reach the registry again, or stop them. To list them: musterd ctl config status ${layer}`,
   },
-  ahead: {
-    problem: "keep a value that is newer than the store's, as after a restore",
-    remedy: (layer: string) =>
-      `Choose the value, and publish it even if the store has it: musterd ctl config set ${layer} --file FILE`,
-  },
 } as const;
 const STATES = Object.keys(TROUBLES) as (keyof typeof TROUBLES)[];
 
@@ -67,6 +63,7 @@ export const checkConfigs: Check = async (survey) => {
     const registry = await survey.call.connectRegistry();
     const summaries = await listConfigs(registry, { all: true });
     return [
+      ...(await checkNewerValues(registry, summaries)),
       ...(await checkReaders(registry, summaries)),
       ...(await checkRoles(survey, client, summaries)),
       ...(await checkPlainKeys(survey, client, summaries)),

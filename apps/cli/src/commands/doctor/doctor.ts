@@ -73,7 +73,10 @@ function explainOmission(survey: Survey, check: string): string | undefined {
 function buildReport({ members }: Survey, results: readonly Result[]): View {
   const versions = members.flatMap(readBuild);
   const all = results.flatMap(({ check, remarks }) => remarks.map((remark) => ({ check, ...remark })));
-  const findings = all.filter((remark) => 'problem' in remark);
+  const problems = all.filter((remark) => 'problem' in remark);
+  const urgent = problems.filter((remark) => 'isUrgent' in remark);
+  const others = problems.filter((remark) => !('isUrgent' in remark));
+  const findings = [...urgent, ...others].map(({ check, problem, remedy }) => ({ check, problem, remedy }));
   const skipped = all.filter((remark) => 'reason' in remark);
   const notes = all.filter((remark) => 'note' in remark);
   const passed = results
@@ -81,17 +84,17 @@ function buildReport({ members }: Survey, results: readonly Result[]): View {
     .map(({ check }) => check);
   const formatLine = (state: string, check: string, text = '') =>
     `${`${state.padEnd(13)}${check.padEnd(14)}${printable(text)}`.trimEnd()}\n`;
+  const formatFinding = ({ check, problem, remedy }: (typeof findings)[number]): string =>
+    formatLine('FOUND', check, problem) + formatLine('', '  remedy:', remedy);
   return {
     json: () => ({ findings, skipped, notes, passed, versions }),
     simple: () => [
+      ...urgent.map(formatFinding),
       ...versions.map((build) => formatLine('version', `${printable(build.member)} `, formatBuild(build))),
       ...passed.map((check) => formatLine('ok', check)),
       ...skipped.map(({ check, reason }) => formatLine('not checked', check, reason)),
       ...notes.map(({ check, note }) => formatLine('note', check, note)),
-      ...findings.map(
-        ({ check, problem, remedy }) =>
-          formatLine('FOUND', check, problem) + formatLine('', '  remedy:', remedy),
-      ),
+      ...others.map(formatFinding),
       `Findings: ${findings.length}. Checks passed: ${passed.length} of ${results.length}.\n`,
     ],
   };

@@ -1,19 +1,29 @@
-/** What `musterd cluster restore` does to a store before any member serves it. */
+/** What a restore does to a store before any member serves it. */
 import { EMPTY_BYTES } from '@muster/base';
-import { isGatewayUser, isRuleUser } from '@muster/contract';
+import { isGatewayUser, isRuleUser, ROOT } from '@muster/contract';
 import type { Command, Permission, StateMachine } from '@muster/kv';
 import type { AccessFile } from '../access/access-file.ts';
 import { type AuthState, type AuthWriter, planAccess } from '../access/plan.ts';
 
 export { type BackupInfo, editBackup, type Revisions, readRevisions } from '@muster/disk';
 
-/** Does what `access apply --prune` does. Resolves with the users who remain although the file does not list them. */
+export { examineBackup, refuseRevival } from './checks.ts';
+
+/** An installed cluster has these users before any access file is applied. */
+const FOUNDERS = [ROOT, 'admin'];
+
+/** Does what `access apply --prune` does. Resolves with a warning about the users who remain although the file does not list them. */
 export async function applyAccessOffline(machine: StateMachine, file: AccessFile): Promise<string[]> {
   const writer = createWriter(machine);
   for (const write of planAccess(file, readState(machine)).writes) await write(writer, {});
 
   const isDeclared = (name: string) => file.users.has(name) || file.services.has(name) || isRuleUser(name);
-  return [...readState(machine).users.keys()].filter((name) => !isDeclared(name));
+  const users = [...readState(machine).users.keys()];
+  const undeclared = users.filter((name) => !isDeclared(name) && !FOUNDERS.includes(name));
+  if (undeclared.length === 0) return [];
+  return [
+    `Warning: these users were set up by hand, and stay: ${undeclared.join(', ')}. \`musterd ctl user delete\` removes one.`,
+  ];
 }
 
 function readState({ auth }: StateMachine): AuthState {

@@ -1,6 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto';
-import { type FileHandle, open, rename, rm } from 'node:fs/promises';
-import { dirname, resolve } from 'node:path';
+import { chmod, copyFile, type FileHandle, mkdtempDisposable, open, rename, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
 import { defaultDataDir } from '@muster/disk/member-ids';
 import type { SnapshotChunk } from '@muster/kv';
 import { type EtcdClient, fileErrorText } from '../../client/connect.ts';
@@ -81,12 +82,37 @@ function describeStart(name: string, dataDir: string, walDir: string | undefined
   return `Snapshot restored to ${dataDir}\nStart \`musterd server\` with the flags for the member's URLs, and ${flags.join(' ')}\n`;
 }
 
+/** Resolves with the path of a copy of the backup, whose users and roles are those of the access file. */
+async function copyWithAccess(
+  path: string,
+  scratch: string,
+  { accessFile, skipHashCheck }: { readonly accessFile: string; readonly skipHashCheck: boolean },
+  io: Io,
+): Promise<string> {
+  const { readAccessFile } = await import('../access/access-file.ts');
+  const { applyAccessOffline, editBackup } = await import('./offline.ts');
+  const access = readAccessFile(accessFile);
+  const copy = join(scratch, 'backup.db');
+  await copyFile(path, copy);
+  // A backup is often kept read-only.
+  await chmod(copy, 0o600);
+
+  const edit: Parameters<typeof editBackup>[2] = async (machine) => {
+    for (const line of await applyAccessOffline(machine, access)) io.err(`${line}\n`);
+  };
+  await editBackup(copy, scratch, edit, { skipHashCheck });
+  return copy;
+}
+
 export const SNAPSHOT_VERBS = [
   verb({
     name: 'restore',
     summary: 'Restores a member snapshot to a Muster data directory',
     usage: 'FILE',
     flags: {
+      'access-file': filePath(
+        'An access file, which is applied with --prune before the data is written. All members need the same one',
+      ),
       'bump-revision': {
         ...int(
           'How much to increase the latest revision after restore. Without it, the cluster skips all revisions that it may have used, so that fences keep growing. 0 keeps the revision and the history, as etcd does',
@@ -106,6 +132,7 @@ export const SNAPSHOT_VERBS = [
         'Initial cluster token for the etcd cluster during restore bootstrap',
         'etcd-cluster',
       ),
+      'keep-users': bool("Accept the backup's users and permissions, also those that were removed since"),
       'mark-compacted': bool('Mark the latest revision after restore as the point of scheduled compaction'),
       name: string('Human-readable name for this member', 'default'),
       'skip-hash-check': bool(
@@ -125,10 +152,20 @@ export const SNAPSHOT_VERBS = [
         throw badArgs('--mark-compacted required if --revision-bump');
       }
       const { parseInitialCluster, restoreBackup } = await import('@muster/disk');
+      const { examineBackup, refuseRevival } = await import('./checks.ts');
+      const accessFile = flags['access-file'];
+      const findings = examineBackup(path);
+      refuseRevival(findings, { accessFile, keepsUsers: flags['keep-users'] });
+      for (const line of findings.warnings) call.io.err(`${line}\n`);
+
+      await using scratch = accessFile
+        ? await mkdtempDisposable(join(tmpdir(), 'muster-restore-'))
+        : undefined;
       const progress = progressLine(call.io);
       try {
+        const edit = { accessFile, skipHashCheck: flags['skip-hash-check'] };
         await restoreBackup({
-          snapshot: path,
+          snapshot: scratch ? await copyWithAccess(path, scratch.path, edit, call.io) : path,
           name: flags.name,
           initialCluster: parseInitialCluster(flags['initial-cluster']),
           initialClusterToken: flags['initial-cluster-token'],

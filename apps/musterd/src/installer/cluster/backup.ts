@@ -12,8 +12,7 @@ import {
   readRevisions,
 } from '@muster/cli/offline';
 
-/** An installed cluster has these users before any access file is applied. */
-const FOUNDERS = ['root', 'admin'];
+export { examineBackup, refuseRevival } from '@muster/cli/offline';
 
 /** Checks the backup at `path`, and applies the access file to it. Resolves with what the backup was, and the lines to print. */
 export async function prepareBackup(path: string, scratch: string, accessFile: string) {
@@ -21,10 +20,9 @@ export async function prepareBackup(path: string, scratch: string, accessFile: s
     throw new Failure(`nothing was changed: the access file ${accessFile} does not exist on this host`);
   const access = accessFile && readAccessFile(accessFile);
 
-  let undeclared: string[] = [];
+  let warnings: string[] = [];
   const info = await editBackup(path, scratch, async (machine) => {
-    if (access)
-      undeclared = (await applyAccessOffline(machine, access)).filter((name) => !FOUNDERS.includes(name));
+    if (access) warnings = await applyAccessOffline(machine, access);
   }).catch((error: Error) => {
     const isDamaged = /Damaged|BackupRefused/.test(error.name);
     throw new Failure(
@@ -32,16 +30,7 @@ export async function prepareBackup(path: string, scratch: string, accessFile: s
     );
   });
 
-  const lines = [describeBackup(info)];
-  if (!access)
-    lines.push(
-      'Warning: without --access-file, a restore brings back the users that were removed since then.',
-    );
-  if (undeclared.length > 0)
-    lines.push(
-      `Warning: these users were set up by hand, and stay: ${undeclared.join(', ')}. \`musterd ctl user delete\` removes one.`,
-    );
-  return { info, lines };
+  return { info, lines: [describeBackup(info), ...warnings] };
 }
 
 function describeBackup({ revision, savedAtMs }: BackupInfo): string {

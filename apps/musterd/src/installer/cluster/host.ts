@@ -314,9 +314,10 @@ export async function restore(
   try {
     const backup = join(scratch, 'backup.db');
     await pipeline(file === '-' ? process.stdin : fs.createReadStream(file), fs.createWriteStream(backup));
-    const { prepareBackup, refuseNewer, refuseNewerFiles } = await import('./backup.ts');
+    const { examineBackup, prepareBackup, refuseNewer, refuseNewerFiles } = await import('./backup.ts');
+    const findings = examineBackup(backup);
     const { info, lines } = await prepareBackup(backup, scratch, accessFile);
-    for (const line of lines) say(line);
+    for (const line of [...findings.warnings, ...lines]) say(line);
 
     // A member that runs need not stop for the usual refusal. Only its files tell everything.
     if (!discardsNewer)
@@ -369,7 +370,7 @@ function restoreData(backup: string, env: Environment, owner: Owner): void {
   );
   try {
     for (const path of listDataDirectories(env)) ensureDirectory(path, owner);
-    snapshot('restore', backup, ...flags);
+    snapshot('restore', backup, '--keep-users', ...flags);
   } catch (error) {
     putBack();
     throw new Failure(
