@@ -1,15 +1,30 @@
-/** What the last release has stored opens whole. */
+/** What earlier releases have stored opens whole. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { renameSync } from 'node:fs';
+import { once } from 'node:events';
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
+import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import type { Instance, Rules } from '@muster/contract';
+import { connect } from '@muster/sdk';
 import { base64, fromBase64 } from '../../support/etcd-json.ts';
 import { type MusterMember, startMuster } from '../../support/muster.ts';
 import { MUSTERD } from '../../support/programs.ts';
 import { callRest } from '../../support/reports.ts';
-import { CONFIGS, INSTANCES, KEYS, LEASE, PASSWORDS, RULES, unpackStoredData } from './stored-data.ts';
+import {
+  CONFIGS,
+  INSTANCES,
+  KEYS,
+  LEASE,
+  PASSWORDS,
+  RELEASES,
+  RULES,
+  RUN,
+  unpackStoredData,
+  writeNote,
+} from './stored-data.ts';
 
 const ctl = (...args: string[]) => promisify(execFile)(process.execPath, [MUSTERD, 'ctl', ...args]);
 
@@ -84,35 +99,91 @@ async function assertConfiguration(url: string, root: Login): Promise<void> {
   );
 }
 
+async function assertLayersAndSecrets(url: string, root: Login): Promise<void> {
+  const paths = ['shop', 'shop?ns=prod', 'shop?ns=prod&lane=eva', 'db'];
+  assert.deepEqual(await Promise.all(paths.map((path) => root.read(`configs/${path}`))), [
+    { db: { host: 'main', pool: 5 } },
+    { db: { host: 'prod', pool: 5 } },
+    { db: { host: 'prod', pool: 1 } },
+    { PASSWORD: 'new' },
+  ]);
+  await assert.rejects((await logIn(url, 'alice')).read('configs/db'), /PERMISSION_DENIED/);
+}
+
+/** Resolves with the URL of a registry that is away: it drops each connection. */
+async function listenWithoutAnswers(t: TestContext): Promise<string> {
+  const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+  t.after(() => server.close());
+  await once(server, 'listening');
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
 /** Resolves with the login of root. */
-async function assertAllIsThere({ clientUrl }: MusterMember): Promise<Login> {
+async function assertAllIsThere({ clientUrl }: MusterMember, release: string): Promise<Login> {
   const root = await logIn(clientUrl, 'root');
   await assertKeysAndUsers(clientUrl);
   await assertLeasesAndServices(root);
   await assertConfiguration(clientUrl, root);
+  if (release !== RELEASES[0]) await assertLayersAndSecrets(clientUrl, root);
   return root;
 }
 
-describe('the data of 1.0.0-rc.2', { concurrency: true }, () => {
-  test('its data directory opens with all its history', async (t) => {
-    const { dataDir, revision, hash } = unpackStoredData();
-    const member = await start(t, async (member) => renameSync(dataDir, member.dataDir));
-    const root = await assertAllIsThere(member);
-    assert.equal((await root.call<{ hash: number }>('maintenance/hashkv', { revision })).hash, hash);
+describe('the data of earlier releases', { concurrency: true }, () => {
+  for (const release of RELEASES) {
+    test(`the data directory of ${release} opens with all its history`, async (t) => {
+      const { dataDir, revision, hash } = unpackStoredData(release);
+      const member = await start(t, async (member) => renameSync(dataDir, member.dataDir));
+      const root = await assertAllIsThere(member, release);
+      assert.equal((await root.call<{ hash: number }>('maintenance/hashkv', { revision })).hash, hash);
+    });
+
+    test(`the backup of ${release} is restored, at a higher revision`, async (t) => {
+      const { backup, revision } = unpackStoredData(release);
+      const member = await start(t, async ({ name, dataDir, peerUrl }, cluster) => {
+        const place = [
+          `--name=${name}`,
+          `--initial-cluster=${cluster}`,
+          `--initial-advertise-peer-urls=${peerUrl}`,
+        ];
+        await ctl('snapshot', 'restore', backup, '--keep-users', `--data-dir=${dataDir}`, ...place);
+      });
+      const root = await assertAllIsThere(member, release);
+      const { header } = await root.call<{ header: { revision: string } }>('maintenance/status', {});
+      assert.ok(Number(header.revision) > revision + 1_000_000, header.revision);
+    });
+  }
+
+  test("the SDK's cache of 28890b87 serves while the registry is away", async (t) => {
+    const cacheFile = join(unpackStoredData('28890b87').project, 'cache.json');
+    const endpoints = await listenWithoutAnswers(t);
+    writeFileSync(
+      cacheFile,
+      readFileSync(cacheFile, 'utf8').replaceAll(/http:\/\/127\.0\.0\.1:\d+/g, endpoints),
+    );
+    const options = { endpoints, cacheFile, logger: { info() {}, warn() {} } };
+    await using muster = connect(options);
+    await using inProd = connect({ ...options, namespace: 'prod' });
+
+    const [view, orders, shop] = await Promise.all([
+      muster.services.discover('orders'),
+      muster.config('orders'),
+      inProd.config('shop'),
+    ]);
+    assert.deepEqual(
+      view.all.map(({ id }) => id),
+      Object.keys(INSTANCES),
+    );
+    assert.deepEqual(view.routes, RULES.routes);
+    assert.deepEqual([orders.value, shop.value], [CONFIGS.at(-1)?.value, { db: { host: 'prod', pool: 5 } }]);
   });
 
-  test('its backup is restored, at a higher revision', async (t) => {
-    const { backup, revision } = unpackStoredData();
-    const member = await start(t, async ({ name, dataDir, peerUrl }, cluster) => {
-      const place = [
-        `--name=${name}`,
-        `--initial-cluster=${cluster}`,
-        `--initial-advertise-peer-urls=${peerUrl}`,
-      ];
-      await ctl('snapshot', 'restore', backup, '--keep-users', `--data-dir=${dataDir}`, ...place);
-    });
-    const root = await assertAllIsThere(member);
-    const { header } = await root.call<{ header: { revision: string } }>('maintenance/status', {});
-    assert.ok(Number(header.revision) > revision + 1_000_000, header.revision);
+  test('the cache of musterd run of 28890b87 starts its program while the registry is away', async (t) => {
+    const { project } = unpackStoredData('28890b87');
+    writeNote(project, await listenWithoutAnswers(t));
+    const program =
+      'const { env } = process; console.log(JSON.stringify([require(env.MUSTER_CONFIG_FILE), env.PASSWORD]))';
+    const options = { cwd: project, env: { ...process.env, MUSTER_NAMESPACE: 'prod' }, timeout: 40_000 };
+    const { stdout } = await promisify(execFile)(process.execPath, [MUSTERD, ...RUN, program], options);
+    assert.deepEqual(JSON.parse(stdout), [{ db: { host: 'prod', pool: 5 } }, 'new']);
   });
 });

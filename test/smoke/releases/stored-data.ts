@@ -1,6 +1,6 @@
-/** A data directory and a backup that 1.0.0-rc.2 (commit 4a030255) wrote with `test/tools/stored-data`, and what they hold. */
+/** The data directories, backups and caches that releases wrote with `test/tools/stored-data`, and what they hold. */
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 
@@ -36,7 +36,30 @@ export const CONFIGS = [
   { value: { limit: 2 }, by: 'carol', note: 'a higher limit' },
 ];
 
+/** The commits of the releases that have an archive. The first had no layers, no secrets and no cache of `musterd run`. */
+export const RELEASES = ['4a030255', '28890b87'] as const;
+
+/** Each row has the arguments of `ctl config set`. */
+export const LAYERS = [
+  ['shop', '# the default\ndb: { host: main, pool: 5 }\n', '--format=yaml'],
+  ['shop', 'db.host = "prod"\n', '--format=toml', '--namespace=prod'],
+  ['shop', '{"db":{"pool":1}}', '--namespace=prod', '--lane=eva'],
+  ['db', 'PASSWORD=old', '--format=env', '--secret'],
+  ['db', 'PASSWORD=new', '--format=env', '--secret'],
+] as const;
+
+/** The command whose cache is stored, without its program. It runs in the namespace `prod`. */
+export const RUN = ['run', 'shop', '--config=shop=shop.json', '--config=db', '--', process.execPath, '-e'];
+
+/** Makes `url` the address of the project's own registry, so that the names of the cached values do not depend on it. */
+export function writeNote(project: string, url: string): void {
+  mkdirSync(join(project, '.muster'), { recursive: true });
+  writeFileSync(join(project, '.muster/registry.json'), JSON.stringify({ urls: [url] }));
+}
+
 type StoredData = {
+  /** The folder in which `musterd run` has cached its values. The SDK's `cache.json` lies in it too. */
+  readonly project: string;
   readonly dataDir: string;
   readonly backup: string;
   /** The release gave `hash` for the keys and their history up to this revision. */
@@ -45,9 +68,16 @@ type StoredData = {
 };
 
 /** Returns a copy that the caller may change. The data directory is that of a single member named `m1`. */
-export function unpackStoredData(): StoredData {
+export function unpackStoredData(release: (typeof RELEASES)[number]): StoredData {
   const directory = temporaryDirectory('stored-data');
-  execFileSync('tar', ['-xzf', join(import.meta.dirname, 'data-of-1.0.0-rc.2.tar.gz'), '-C', directory]);
+  execFileSync('tar', [
+    '--no-same-owner',
+    '-xzf',
+    join(import.meta.dirname, `data-of-${release}.tar.gz`),
+    '-C',
+    directory,
+  ]);
   const { revision, hash } = JSON.parse(readFileSync(join(directory, 'hash.json'), 'utf8'));
-  return { dataDir: join(directory, 'data'), backup: join(directory, 'backup.db'), revision, hash };
+  const project = join(directory, 'project');
+  return { project, dataDir: join(directory, 'data'), backup: join(directory, 'backup.db'), revision, hash };
 }

@@ -47,7 +47,7 @@ test('a member that reads a changed value exits, and the others serve', async (t
 });
 
 test('data without checksums is protected on every way out once it is migrated', async (t) => {
-  const stored = unpackStoredData();
+  const stored = unpackStoredData('4a030255');
   const cluster = await startMuster(1, {
     prepare: async ({ dataDir }) => renameSync(stored.dataDir, dataDir),
   });
