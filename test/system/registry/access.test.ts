@@ -190,7 +190,7 @@ test('a line is applied exactly, and what is left out is removed, though nothing
   assert.equal(dry.stdout, stdout);
   assert.match(
     stdout,
-    /^service, legacy, changed, -read \S+\/b\/\*\nservice, staging\/gone, removed, .*-user staging\/gone\nuser, bob, removed, -user bob\n$/m,
+    /^service, legacy, changed, -calls: \[b\]\nservice, staging\/gone, removed, .*-user staging\/gone\nuser, bob, removed, -user bob\n$/m,
   );
   assert.match(stderr, /drains and rollouts ignore the calls of manual:/);
   assert.match(stderr, /legacy may do more than its line says, by the role own/);

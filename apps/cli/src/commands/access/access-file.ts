@@ -109,6 +109,10 @@ function isKeyPrefix(text: string): boolean {
   return !prefix.includes('*') && !prefix.startsWith('/muster') && !'/muster'.startsWith(prefix);
 }
 
+/** Returns the permissions that one line under `services` gives, and ignores its mistakes. */
+export const permitService = (user: string, line: object): Permission[] =>
+  new Reader('.').readService(user, line);
+
 /** Throws a `Failure`. */
 export function readAccessFile(path: string): AccessFile {
   return parseAccessFile(readInputFile(path), path, dirname(path));

@@ -1,5 +1,5 @@
 /** Works out the changes of users and roles that make the store what an access file declares. */
-import { equalBytes, hex, prefixEnd, utf8Text } from '@muster/base';
+import { equalBytes, hex } from '@muster/base';
 import {
   ACCESS_ROLE,
   type AccessDocument,
@@ -21,6 +21,7 @@ import {
 import type { CallOptions, EtcdApi, Permission } from '@muster/kv';
 import { Failure } from '../../process/failure.ts';
 import { type AccessFile, isSameIssuer, listGranted, ROLE_PERMISSIONS } from './access-file.ts';
+import { describeRange, wordPermissions, wordRoles } from './words.ts';
 
 export type AuthState = {
   /** The roles of each user. */
@@ -50,7 +51,7 @@ export type Step = {
   readonly kind: 'role' | 'service' | 'user' | 'issuer';
   readonly name: string;
   readonly result: 'created' | 'changed' | 'unchanged' | 'removed' | 'not removed';
-  /** Each begins with `+` or `-`. */
+  /** Each begins with `+` or `-`. They are in the file's words, as far as it has some for them. */
   readonly changes: readonly string[];
 };
 
@@ -68,12 +69,6 @@ export type Plan = {
 
 const identifyRange = ({ key, rangeEnd }: Permission): string =>
   `${hex(key)} ${hex(rangeEnd ?? new Uint8Array())}`;
-
-function describe({ type, key, rangeEnd }: Permission): string {
-  const start = `${type} ${utf8Text(key)}`;
-  if (!rangeEnd?.length) return start;
-  return equalBytes(rangeEnd, prefixEnd(key)) ? `${start}*` : `${start} up to ${utf8Text(rangeEnd)}`;
-}
 
 /** The store keeps only the last of two permissions on one range, so those of different types become one. */
 function mergeByRange(permissions: readonly Permission[]): Map<string, Permission> {
@@ -138,16 +133,18 @@ function toStep(kind: Step['kind'], name: string, existed: boolean, changes: rea
 function planRoles({ file, state, before, planner }: Planning, grants: readonly string[]): Step[] {
   const granted = Object.fromEntries(grants.map((role) => [role, listGranted(role, file)]));
   return Object.entries({ ...ROLE_PERMISSIONS, ...granted }).flatMap(([name, permissions]) => {
-    const own = permissions.map(describe);
+    const own = permissions.map(describeRange);
     if (
       before.version === 0 &&
-      state.roles.get(name)?.some((permission) => !own.includes(describe(permission)))
+      state.roles.get(name)?.some((permission) => !own.includes(describeRange(permission)))
     )
       throw new Failure(
         `nothing was written, because the built-in role ${name} would replace one of yours: give its users another role, and delete it`,
       );
     const changes = planner.putRole(name, permissions);
-    return changes.length > 0 ? toStep('role', name, state.roles.has(name), changes) : [];
+    if (changes.length === 0) return [];
+    // The name of a new role says what it permits.
+    return state.roles.has(name) ? toStep('role', name, true, changes) : toStep('role', name, false, []);
   });
 }
 
@@ -160,7 +157,10 @@ function planUsers({ file, state, before, planner }: Planning): Step[] {
         `nothing was written, because the service ${name} would log in as the user ${name}, who may do everything: give the service another name or a namespace, or take the role root from that user`,
       );
     const changes = [...planner.putRole(role, permissions), ...planner.putUser(name, [role], wasUser)];
-    return toStep('service', name, state.roles.has(role), changes);
+    const existed = state.roles.has(role);
+    const words = changes.length > 0 ? wordPermissions(name, state.roles.get(role) ?? [], permissions) : [];
+    // Only a change by hand, such as a deleted user, has no words in the file.
+    return toStep('service', name, existed, existed && words.length === 0 ? changes : words);
   });
   const users = [...file.users].map(([name, grant]) =>
     toStep('user', name, state.users.has(name), planner.putUser(name, toStoreRoles(grant), true)),
@@ -209,12 +209,13 @@ function toRemoval(kind: Step['kind'], name: string, changes: readonly string[])
   return { kind, name, result: 'removed', changes };
 }
 
-function deleteService({ file, planner }: Planning, name: string): string[] {
+function deleteService({ file, state, planner }: Planning, name: string): string[] {
   const role = toServiceRole(name);
   const ofUser = file.users.has(name) ? [] : planner.deleteUser(name, (held) => held === role);
   // The empty role tells the next run that the user still has to go.
-  const ofRole = planner.remaining.has(name) ? planner.putRole(role, []) : planner.deleteRole(role);
-  return [...ofRole, ...ofUser];
+  if (planner.remaining.has(name)) planner.putRole(role, []);
+  else planner.deleteRole(role);
+  return [...wordPermissions(name, state.roles.get(role) ?? [], []), ...ofUser];
 }
 
 function pruneRuleUsers({ state, planner }: Planning, document: AccessDocument): void {
@@ -224,9 +225,9 @@ function pruneRuleUsers({ state, planner }: Planning, document: AccessDocument):
 }
 
 function pruneGrantRoles({ state, planner }: Planning, grants: readonly string[]): Step[] {
-  return [...state.roles.keys()]
-    .filter((role) => isGrantRole(role) && !grants.includes(role))
-    .map((name) => toRemoval('role', name, planner.deleteRole(name)));
+  const unused = [...state.roles.keys()].filter((role) => isGrantRole(role) && !grants.includes(role));
+  for (const role of unused) planner.deleteRole(role);
+  return unused.map((role) => toRemoval('role', role, []));
 }
 
 /** Returns the new document, which still has the version of the old one. A user who could not be removed stays in it for the next run. */
@@ -292,7 +293,7 @@ function toRevocation(role: string, { type: _, ...range }: Permission): Write {
   return (api, options) => api.roleRevokePermission({ role, ...range }, options);
 }
 
-/** Collects writes. Each method returns the changes that it has planned. */
+/** Collects writes. A method that returns lines tells in them what it has planned. */
 class Planner {
   readonly #additions: Write[] = [];
   readonly #removals: Write[] = [];
@@ -332,7 +333,7 @@ class Planner {
     for (const permission of surplus) this.#removals.push(toRevocation(name, permission));
 
     const replaced = missing.flatMap((permission) => has.get(identifyRange(permission)) ?? []);
-    return compareLines([...surplus, ...replaced].map(describe), missing.map(describe));
+    return compareLines([...surplus, ...replaced].map(describeRange), missing.map(describeRange));
   }
 
   /** Gives the user `roles`, which may replace what the file gave before. A user who exists keeps the password and other roles. */
@@ -345,12 +346,11 @@ class Planner {
       this.#additions.push((api, options) => api.userGrantRole({ user: name, role }, options));
     this.#users.set(name, [...(held ?? []), ...missing]);
     const revoked = this.#revoke(name, (role) => replaces && isUserRole(role) && !roles.includes(role));
-    return [...missing.map((role) => `+role ${role}`), ...revoked];
+    return [...wordRoles('+', missing), ...revoked];
   }
 
-  deleteRole(role: string): string[] {
+  deleteRole(role: string): void {
     this.#removals.push((api, options) => api.roleDelete({ role }, options));
-    return compareLines((this.#roles.get(role) ?? []).map(describe), []);
   }
 
   /** A user who has roles that the file did not give stays, with those. */
@@ -373,6 +373,6 @@ class Planner {
     if (revoked.includes(ROOT)) this.demoted.add(name);
     for (const role of revoked)
       this.#removals.push((api, options) => api.userRevokeRole({ name, role }, options));
-    return revoked.map((role) => `-role ${role}`);
+    return wordRoles('-', revoked);
   }
 }
