@@ -171,7 +171,7 @@ async function removeAnn(): Promise<void> {
 async function checkRevoked(): Promise<void> {
   const ask = (folder: string) =>
     `curl -s --cacert $MUSTER_CACERT --cert ${folder}/client.pem --key ${folder}/client-key.pem 'https://10.0.0.[11-13]:2379/livez' | grep -c ok`;
-  await awaitOutput('admin', ask('muster-cluster/clients/ann'), '3');
+  await awaitOutput('admin', ask('muster-cluster/admin'), '3');
   await awaitOutput('admin', ask('leaked'), '0');
 }
 

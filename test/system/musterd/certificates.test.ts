@@ -1,7 +1,7 @@
 /** Expiry and revocation at a member and at gateways. `test/system/docs/operating.test.ts` restores and replaces members. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect as connectHttp2 } from 'node:http2';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
@@ -209,6 +209,17 @@ test('a revocation ends all connections of a key for good, and the service goes 
   await until(async () => (await admin.api.roleGet({ role: 'muster-revoked' })).permissions.length === 1);
   await Promise.all(gateways.map((gateway) => gateway.start()));
   await checkRefused();
+});
+
+test('somebody who has left gets no new key, and nothing renews theirs', async () => {
+  await musterd('cert issue ann');
+  const former = readTls('clients/ann');
+  assert.match(await musterd('cert revoke ann'), /^Deleted: .*musterd cert issue ann\n.*Revoked/s);
+  assert.ok(!existsSync(toPath('clients/ann')));
+  await until(() => assert.rejects(get(urls[0], '/version', former)));
+
+  const renewal = await runMusterd(['cert', 'renew', 'ann'], listVariables('admin'), cwd);
+  assert.match(renewal.stderr, /nothing was renewed: ann is none of/);
 });
 
 stressTest('the SDK shows a renewed certificate although its connection stays', async () => {

@@ -1,6 +1,7 @@
 /** Changes the membership through the running members, as root if authentication is enabled. */
 import { readFileSync } from 'node:fs';
 import { prefixEnd, utf8, utf8Text } from '@muster/base';
+import { unless } from '@muster/contract';
 import { connectEtcd } from '@muster/etcd-client';
 import type { EtcdApi, MemberInfo } from '@muster/kv';
 import { storeRevokedKeys } from '../auth/revoked-keys.ts';
@@ -22,6 +23,8 @@ export function clusterAdmin(
   addVoter: ClusterAdmin['addLearner'];
   promote(id: bigint): Promise<void>;
   revokeKeys(keys: string[]): Promise<void>;
+  /** Resolves with no role for a name that is no user. */
+  listRoles(user: string): Promise<readonly string[]>;
   /** Resolves with the values of all keys that have a prefix. */
   readValues(prefix: string): Promise<string[]>;
 } {
@@ -44,6 +47,8 @@ export function clusterAdmin(
     members: () => asked(async (api) => (await api.memberList({}, options)).members),
     remove: (id) => asked(async (api) => void (await api.memberRemove({ id }, options))),
     revokeKeys: (keys) => asked((api) => storeRevokedKeys(api, keys, options)),
+    listRoles: (name) =>
+      asked(async (api) => (await unless('USER_NOT_FOUND', api.userGet({ name }, options)))?.roles ?? []),
     async readValues(prefix) {
       const key = utf8(prefix);
       const { kvs } = await asked((api) => api.range({ key, rangeEnd: prefixEnd(key) }, options));

@@ -67,7 +67,9 @@ const RENEW = defineCommand({
 
 const REVOKE = defineCommand({
   name: 'revoke',
-  summary: 'Revokes all certificates of a user or a host, and gives its folder a new key',
+  summary: 'Revokes all certificates of a user or a host',
+  description:
+    'A host, admin and a service of the access file get a new key. Anybody else loses their folder.',
   usage: 'NAME|HOST|--others',
   arity: [0, 1],
   flags: {
@@ -83,7 +85,7 @@ const REVOKE = defineCommand({
     const folder = await openFolder(flags);
     if (flags.others) return revokeOthers(folder);
 
-    if (!flags.superseded && folder.findFolders(name).length > 0) await renew(folder, [name], true);
+    if (!flags.superseded) await retireKey(folder, name);
     await (await import('./members.ts')).revokeKeys(folder, name);
     say(`This folder knows these former keys of ${name}, by their SHA-256:`);
     for (const key of folder.listFormerKeys(name)) say(`  ${key}`);
@@ -95,6 +97,17 @@ const REVOKE = defineCommand({
     say('Install each folder, and then run `sudo systemctl restart muster` there, one host at a time.');
   },
 });
+
+/** What has to go on running gets a new key. A person may have left, and must not have a valid key lying in the folder. */
+async function retireKey(folder: ClusterFolder, name: string): Promise<void> {
+  if (folder.findFolders(name).length === 0) return;
+
+  const isPerson = folder.isClient(name) && !(await (await import('./members.ts')).isService(folder, name));
+  if (!isPerson) return renew(folder, [name], true);
+
+  say(`Deleted: ${folder.removeClient(name)}, because ${name} is no service of the access file.`);
+  say(`If ${name} is to go on working: musterd cert issue ${name}`);
+}
 
 async function revokeOthers(folder: ClusterFolder): Promise<void> {
   if (folder.isRotating)

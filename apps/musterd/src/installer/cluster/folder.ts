@@ -195,6 +195,18 @@ export class ClusterFolder {
     return { path: `${path} for ${names.length} services`, variables: listVariables(path, this.hosts) };
   }
 
+  /** Whether a name has a folder under `clients/`, and no other. */
+  isClient(name: string): boolean {
+    return name !== ADMIN && !this.hosts.includes(name) && this.findFolders(name).length > 0;
+  }
+
+  /** Deletes a client's folder, so that nothing renews its certificate. Returns the folder's path. */
+  removeClient(user: string): string {
+    const path = this.#findClient(user);
+    rmSync(path, { recursive: true });
+    return path;
+  }
+
   /** Returns the fingerprint of each key that this folder has issued to a host or user, but for those in use. */
   listFormerKeys(name: string): string[] {
     const present = this.#listPresentKeys(name);

@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { idText } from '@muster/base';
 import { Failure } from '@muster/cli/command-line';
-import { KvError } from '@muster/contract';
+import { KvError, toServiceRole } from '@muster/contract';
 import { clusterAdmin } from '@muster/server/cluster-admin';
 import { formatUrl, readHost } from './files.ts';
 import type { ClusterFolder } from './folder.ts';
@@ -58,6 +58,12 @@ export async function promoteMember(folder: ClusterFolder, host: string): Promis
   const member = members.find(({ peerUrls }) => peerUrls.map(readHost).includes(host));
   if (!member) throw new Failure(`${host} has no member: first run \`musterd cluster add ${host}\``, 2);
   if (member.isLearner) await retry('promoted', () => admin.promote(member.id));
+}
+
+/** Resolves with whether the access file that the cluster has applied lists a name under `services`. */
+export async function isService(folder: ClusterFolder, name: string): Promise<boolean> {
+  const admin = clusterAdmin(folder.adminVariables, undefined);
+  return (await retry('asked for its users', () => admin.listRoles(name))).includes(toServiceRole(name));
 }
 
 export function revokeKeys(folder: ClusterFolder, name: string): Promise<void> {
