@@ -74,7 +74,11 @@ async function loseTwoMembers(): Promise<void> {
   const { output: advice } = await hosts.run('admin', 'musterd doctor --access-file access.yaml');
   assert.match(advice, /keep the data of 10.0.0.11: run 'sudo musterd cluster recover'/);
   assert.doesNotMatch(advice, /member remove/);
-  await refuse('admin', 'ssh 10.0.0.11 sudo musterd cluster restore - --token a <old.db', /has newer data/);
+  await refuse(
+    'admin',
+    'ssh 10.0.0.11 sudo musterd cluster restore - --token a --keep-users <old.db',
+    /has newer data/,
+  );
 
   await followSection('lost-majority.md', 'Recovering from the survivor');
   await awaitProgress();

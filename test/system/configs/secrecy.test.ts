@@ -12,7 +12,8 @@ import { applyAccess } from '../../support/access.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { CutProxy } from '../../support/cut-proxy.ts';
-import { type MusterCluster, startMuster } from '../../support/muster.ts';
+import { type MusterCluster, makeMember, startMuster } from '../../support/muster.ts';
+import { freePorts } from '../../support/ports.ts';
 import { MUSTERD } from '../../support/programs.ts';
 import { until } from '../../support/until.ts';
 import { enableAuth } from '../../support/users.ts';
@@ -193,7 +194,27 @@ describe("a reader's reason", { concurrency: true }, () => {
   });
 });
 
-describe('a registry without logins', () => {
+describe('a registry without logins', { concurrency: true }, () => {
+  test('takes no secret while it listens beyond loopback', async (t) => {
+    const [client, peer] = await freePorts(2);
+    const [clientUrl, peerUrl] = [`http://127.0.0.1:${client}`, `http://127.0.0.1:${peer}`];
+    const flags = ['--bcrypt-cost=4', `--listen-client-urls=http://0.0.0.0:${client}`];
+    const place = { name: 'm', clientUrl, peerUrl, initialCluster: `m=${peerUrl}` };
+    const member = makeMember({ ...place, dataDir: temporaryDirectory('open'), flags, env: {} });
+    t.after(() => member.stop('SIGKILL'));
+    await member.start();
+
+    const anybody = open(undefined, { endpoints: clientUrl });
+    await publish(anybody, 'rate', 1, false);
+    await assert.rejects(publish(anybody, 'db', SECRET), {
+      code: 'UNPROCESSABLE',
+      message: /turn logins on/,
+    });
+
+    await enableAuth(clientUrl, 'pw');
+    await publish(open('root', { endpoints: clientUrl }), 'db', SECRET);
+  });
+
   test('gives no secret to a page', async () => {
     const base = staging.endpoints[0] as string;
     await publish(open(undefined, { endpoints: base }), 'db', SECRET);

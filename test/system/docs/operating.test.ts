@@ -121,11 +121,12 @@ async function refuseRestores(): Promise<void> {
   await refuse('admin', `head -c 20000 today.db | ${restore} --token a`, /backup is damaged/);
   await refuse('admin', `${restore} --token restore-1 <today.db`, /has the token restore-1 already/);
   await refuse('admin', `${restore} --token a <today.db`, /min ago.*has newer data.*cluster recover/s);
+  await refuse('admin', `${restore} --token a --discard-newer <today.db`, /--access-file.*--keep-users/);
   await refuse('member2', 'sudo musterd cluster recover', /Nothing was changed/);
   assert.equal(await readPid('member2'), pid);
   await refuse(
     'admin',
-    `${restore} --token a --discard-newer --hosts 10.0.0.11 <today.db`,
+    `${restore} --token a --discard-newer --keep-users --hosts 10.0.0.11 <today.db`,
     /former data is back/,
   );
   await awaitOutput('admin', 'musterd ctl endpoint health 2>&1 | grep -c "is healthy"', '3');

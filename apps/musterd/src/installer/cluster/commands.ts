@@ -214,6 +214,7 @@ const RESTORE = defineCommand({
     'access-file': string(
       'An access file, which is applied with --prune before the member starts. All hosts need the same one.',
     ),
+    'keep-users': bool("Accepts the backup's users and permissions, also those that were removed since."),
     'discard-newer': bool("Replaces the member's data even if that is newer than the backup."),
   },
   async run({ args: [file = ''], flags }) {
@@ -229,6 +230,7 @@ const RESTORE = defineCommand({
       token,
       hosts: hosts === '' ? undefined : parseHosts(hosts),
       accessFile: flags['access-file'],
+      keepsUsers: flags['keep-users'],
       discardsNewer: flags['discard-newer'],
     });
   },

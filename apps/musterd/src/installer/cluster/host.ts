@@ -281,6 +281,8 @@ type RestoreOptions = {
   readonly hosts: readonly string[] | undefined;
   /** The path of the access file that is applied to the backup, or an empty text. */
   readonly accessFile: string;
+  /** Whether the backup's users may come back without an access file. */
+  readonly keepsUsers: boolean;
   /** Whether data that is newer than the backup may be replaced. */
   readonly discardsNewer: boolean;
 };
@@ -288,7 +290,7 @@ type RestoreOptions = {
 /** Replaces this host's member by one from a backup, which `-` reads from standard input. The old data is kept. */
 export async function restore(
   file: string,
-  { token, hosts, accessFile, discardsNewer }: RestoreOptions,
+  { token, hosts, accessFile, keepsUsers, discardsNewer }: RestoreOptions,
 ): Promise<void> {
   requireRoot();
   const text = readIfThere(ENV_FILE);
@@ -314,7 +316,9 @@ export async function restore(
   try {
     const backup = join(scratch, 'backup.db');
     await pipeline(file === '-' ? process.stdin : fs.createReadStream(file), fs.createWriteStream(backup));
-    const { examineBackup, prepareBackup, refuseNewer, refuseNewerFiles } = await import('./backup.ts');
+    const { examineBackup, prepareBackup, refuseNewer, refuseNewerFiles, refuseRevival } = await import(
+      './backup.ts'
+    );
     const findings = examineBackup(backup);
     const { info, lines } = await prepareBackup(backup, scratch, accessFile);
     for (const line of [...findings.warnings, ...lines]) say(line);
@@ -322,6 +326,7 @@ export async function restore(
     // A member that runs need not stop for the usual refusal. Only its files tell everything.
     if (!discardsNewer)
       refuseNewer(info, { revision: (await readMetric(env, 'etcd_debugging_mvcc_current_revision')) || 0 });
+    refuseRevival(findings, { accessFile, keepsUsers });
     await runStopped(async () => {
       if (!discardsNewer) await refuseNewerFiles(info, env, scratch);
       fs.chownSync(scratch, owner.uid, owner.gid);
