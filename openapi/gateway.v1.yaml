@@ -778,7 +778,6 @@ paths:
           in: query
           description: Lists only the services whose names begin so, which needs the right to read only those.
           schema: { type: string, pattern: "^([A-Za-z0-9][A-Za-z0-9._-]{0,127})?$" }
-          example: payments-
         - $ref: "#/components/parameters/ns"
         - $ref: "#/components/parameters/consistency"
         - $ref: "#/components/parameters/wait"
@@ -1436,6 +1435,10 @@ paths:
         - $ref: "#/components/parameters/ifNoneMatch"
         - $ref: "#/components/parameters/namespace"
         - $ref: "#/components/parameters/timeout"
+        - name: reason
+          in: query
+          description: Why the operator makes the change, which its event shows.
+          schema: { type: string, maxLength: 500 }
       requestBody:
         required: true
         content:
@@ -1833,6 +1836,10 @@ paths:
         - name: all
           in: query
           description: Lists the layers of all namespaces and lanes, instead of those that a reader in `ns` gets.
+          schema: { type: boolean }
+        - name: deleted
+          in: query
+          description: Also lists the deleted layers that have kept their history, and the names that have no others.
           schema: { type: boolean }
         - name: prefix
           in: query
@@ -3001,7 +3008,7 @@ components:
     changeIfVersion:
       name: ifVersion
       in: query
-      description: The write gets 412 unless the layer is at this version, or with 0 does not exist, and has no change under way.
+      description: The write gets 412 unless the layer is at this version, or with 0 does not exist. During a change of the layer it must be the version of that change, which the write then replaces.
       schema: { type: integer, minimum: 0, maximum: 9007199254740991 }
     changePrefer:
       name: Prefer
@@ -3939,7 +3946,11 @@ components:
         program:
           type: string
           description: The name of callers that register nothing, without the host and process that the SDK adds
-        to: { type: string, description: "The called service, or the prefix that the clients follow, such as `payments-*` or `*`" }
+        to:
+          {
+            type: string,
+            description: "The called service, or the prefix that the clients follow, such as `payments-*` or `*`",
+          }
         clients: { type: integer, description: The number of callers }
     CallList:
       type: object
@@ -4937,6 +4948,16 @@ components:
         state:
           $ref: "#/components/schemas/ConfigRolloutState"
           description: How far it has come.
+        startedAt:
+          type: string
+          format: date-time
+          description: When it was written.
+        by:
+          type: string
+          description: The login that made it.
+        for:
+          type: string
+          description: For whom that login acted.
     ConfigSummary:
       type: object
       description: A configuration in a list.
@@ -4952,6 +4973,10 @@ components:
           type: array
           items: { $ref: "#/components/schemas/ConfigLayerSummary" }
           description: Its layers.
+        deleted:
+          type: array
+          items: { $ref: "#/components/schemas/ConfigLayer" }
+          description: Its deleted layers, each with the version that deleted it, if the request asks for them and there are any.
         rollout:
           $ref: "#/components/schemas/ConfigRolloutSummary"
           description: Its latest change.

@@ -102,6 +102,7 @@ export {
 export {
   acceptsMore,
   describeRoutes,
+  findVersionTarget,
   isCatchAll,
   parseRules,
   type RequestHead,

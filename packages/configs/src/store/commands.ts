@@ -12,6 +12,7 @@ import { cut } from './own-store.ts';
 import type { PlainKeys, StoreParts } from './parts.ts';
 import { createPatcher, writeInTurn } from './patches.ts';
 import { type Change, signVersions, type Version } from './records.ts';
+import { findCandidate } from './table.ts';
 import type { Draft } from './writer.ts';
 
 /** The options of every write. */
@@ -21,8 +22,11 @@ export type WriteOptions = PlanOptions & {
   readonly for?: string | undefined;
   /** The readers are asked, and no version is made. */
   readonly dryRun?: boolean | undefined;
-  /** The write of one layer fails unless this accepts its current version. That has no hashes if the client may not read its value. */
-  readonly precondition?: ((current: Version | undefined) => boolean) | undefined;
+  /**
+   * The write of one layer fails unless this accepts the version that it would replace: that of the change under way, or else the
+   * current one. The version has no hashes if the client may not read its value.
+   */
+  readonly precondition?: ((latest: Version | undefined, isUnderWay: boolean) => boolean) | undefined;
 };
 
 export type DeleteOptions = WriteOptions & {
@@ -244,15 +248,12 @@ export class ConfigCommands {
     if (!precondition) return;
 
     const { table } = this.#parts;
-    const current = table.getCurrent(id);
     const open = table.findOpen(id);
-    const shown = current && isHidden ? { ...current, hash: undefined, sourceHash: undefined } : current;
-    if (!open && precondition(shown)) return;
+    const latest = open ? findCandidate(open, id) : table.getCurrent(id);
+    const shown = latest && isHidden ? { ...latest, hash: undefined, sourceHash: undefined } : latest;
+    if (precondition(shown, open !== undefined)) return;
 
-    const state = current
-      ? `is at version ${current.version}${current.by ? `, by ${current.by}` : ''}`
-      : 'does not exist';
-    const detail = `${describeLayer(id)} ${open ? `has the change ${open.id} under way` : state}`;
+    const detail = `${describeLayer(id)} ${describeLatest(latest, open)}`;
     throw new KvError('PRECONDITION_FAILED', { detail });
   }
 
@@ -273,4 +274,15 @@ export class ConfigCommands {
     };
     this.#parts.store.session.context.log.info(fields, 'an operator changed a configuration');
   }
+}
+
+/** Completes a sentence about a layer whose precondition has failed. */
+function describeLatest(latest: Version | undefined, open: Change | undefined): string {
+  if (!latest) return 'does not exist';
+
+  const { by, for: actsFor } = open ?? latest;
+  const author = by ?? actsFor;
+  const version = `version ${latest.version}${author ? `, by ${author}` : ''}`;
+  if (!open) return `is at ${version}`;
+  return `has a change under way (${version}): wait for its end, or roll it back`;
 }

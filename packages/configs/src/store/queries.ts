@@ -34,11 +34,12 @@ import {
 import type { Value } from './merged-values.ts';
 import { cut } from './own-store.ts';
 import type { PlainKeys, StoreParts } from './parts.ts';
-import type { Version } from './records.ts';
+import type { Change, Version } from './records.ts';
 
 /** The fields are those of `GET /v1/configs`. */
 export type ListQuery = Omit<LayerId, 'name'> & {
   readonly all?: boolean | undefined;
+  readonly deleted?: boolean | undefined;
   readonly prefix?: string | undefined;
   readonly after?: string | undefined;
   readonly limit?: number | undefined;
@@ -177,7 +178,7 @@ export class ConfigQueries {
     call: CallOptions,
   ): Promise<{ configs: Omit<ConfigSummary, 'readers'>[]; next?: string }> {
     const { table, access } = this.#parts;
-    const { all, prefix = '', after = '', limit = PAGE_NAMES } = query;
+    const { all, deleted, prefix = '', after = '', limit = PAGE_NAMES } = query;
     await access.checkLogin(call);
     await table.sync();
     await this.#plainKeys.awaitImport();
@@ -192,7 +193,10 @@ export class ConfigQueries {
         .sort(),
       PAGE_NAMES,
     )) {
-      const layers = names.flatMap((name) => [...table.listVersions(name), ...table.listCandidates(name)]);
+      const layers = names.flatMap((name) => [
+        ...table.records.listPromoted(name).filter((layer) => !layer.deleted || (deleted && !layer.purges)),
+        ...table.listCandidates(name),
+      ]);
       const readable = await access.filterReadable(layers.filter(isListed), call);
       for (const [name, versions] of Map.groupBy(readable, (layer) => layer.name)) {
         if (configs.length === limit) return { configs, next: configs.at(-1)?.name ?? '' };
@@ -205,7 +209,8 @@ export class ConfigQueries {
   /** `versions` are promoted or offered. */
   #summarize(name: string, versions: readonly Version[]): Omit<ConfigSummary, 'readers'> {
     const { table } = this.#parts;
-    const layers = versions.filter(({ state }) => state === 'promoted').sort(byPlace);
+    const promoted = versions.filter(({ state }) => state === 'promoted').sort(byPlace);
+    const deleted = promoted.filter((layer) => layer.deleted);
     const changes = versions.flatMap((id) => table.findNewest(id) ?? []).sort((a, b) => a.order - b.order);
     const change = changes.findLast(({ progress }) => !progress.done) ?? changes.at(-1);
     const summarize = (layer: Version) => ({
@@ -215,8 +220,9 @@ export class ConfigQueries {
     return {
       name,
       ...(table.isSecret(name) && { secret: true }),
-      layers: layers.map(summarize),
-      ...(change && { rollout: { id: change.id, state: change.progress.state } }),
+      layers: promoted.filter((layer) => !layer.deleted).map(summarize),
+      ...(deleted.length > 0 && { deleted: deleted.map(toConfigLayer) }),
+      ...(change && { rollout: summarizeChange(change) }),
     };
   }
 
@@ -255,6 +261,16 @@ const areSame = (a: readonly Version[], b: readonly Version[]) =>
 function byPlace(a: LayerId, b: LayerId): number {
   const toRank = (id: LayerId) => `${id.ns === DEFAULT_NAMESPACE ? '' : id.ns} ${id.lane ?? ''}`;
   return toRank(a) < toRank(b) ? -1 : 1;
+}
+
+function summarizeChange({
+  id,
+  progress,
+  startedAt,
+  by,
+  for: actsFor,
+}: Change): NonNullable<ConfigSummary['rollout']> {
+  return { id, state: progress.state, startedAt, ...omitUndefined({ by, for: actsFor }) };
 }
 
 function summarizeLayer(version: Version): ConfigLayerSummary {

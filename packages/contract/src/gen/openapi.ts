@@ -2417,6 +2417,15 @@ export interface components {
             id: string;
             /** @description How far it has come. */
             state: components["schemas"]["ConfigRolloutState"];
+            /**
+             * Format: date-time
+             * @description When it was written.
+             */
+            startedAt?: string;
+            /** @description The login that made it. */
+            by?: string;
+            /** @description For whom that login acted. */
+            for?: string;
         };
         /** @description A configuration in a list. */
         ConfigSummary: {
@@ -2426,6 +2435,8 @@ export interface components {
             secret?: boolean;
             /** @description Its layers. */
             layers: components["schemas"]["ConfigLayerSummary"][];
+            /** @description Its deleted layers, each with the version that deleted it, if the request asks for them and there are any. */
+            deleted?: components["schemas"]["ConfigLayer"][];
             /** @description Its latest change. */
             rollout?: components["schemas"]["ConfigRolloutSummary"];
             /** @description Its readers. */
@@ -2807,7 +2818,7 @@ export interface components {
         changeMinCalls: number;
         /** @description Changes nothing, and says what readers would get. Unless `force` is set, the response waits for the running readers to check the value, and is a 422 if one refuses it. */
         changeDryRun: boolean;
-        /** @description The write gets 412 unless the layer is at this version, or with 0 does not exist, and has no change under way. */
+        /** @description The write gets 412 unless the layer is at this version, or with 0 does not exist. During a change of the layer it must be the version of that change, which the write then replaces. */
         changeIfVersion: number;
         /** @description By default the response waits until the readers have answered the offer. With `wait`, or `wait=30` (seconds), it waits until the change is done, and with `respond-async` not at all. */
         changePrefer: string;
@@ -3997,10 +4008,7 @@ export interface operations {
     listServices: {
         parameters: {
             query?: {
-                /**
-                 * @description Lists only the services whose names begin so, which needs the right to read only those.
-                 * @example payments-
-                 */
+                /** @description Lists only the services whose names begin so, which needs the right to read only those. */
                 prefix?: string;
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
@@ -4874,6 +4882,8 @@ export interface operations {
             query?: {
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
+                /** @description Why the operator makes the change, which its event shows. */
+                reason?: string;
             };
             header?: {
                 /** @description ETags, or `*`. */
@@ -5414,6 +5424,8 @@ export interface operations {
                 lane?: components["parameters"]["configLane"];
                 /** @description Lists the layers of all namespaces and lanes, instead of those that a reader in `ns` gets. */
                 all?: boolean;
+                /** @description Also lists the deleted layers that have kept their history, and the names that have no others. */
+                deleted?: boolean;
                 /** @description Lists only the names that begin with this text. */
                 prefix?: string;
                 limit?: components["parameters"]["limit"];
@@ -5641,7 +5653,7 @@ export interface operations {
                 minCalls?: components["parameters"]["changeMinCalls"];
                 /** @description Changes nothing, and says what readers would get. Unless `force` is set, the response waits for the running readers to check the value, and is a 422 if one refuses it. */
                 dryRun?: components["parameters"]["changeDryRun"];
-                /** @description The write gets 412 unless the layer is at this version, or with 0 does not exist, and has no change under way. */
+                /** @description The write gets 412 unless the layer is at this version, or with 0 does not exist. During a change of the layer it must be the version of that change, which the write then replaces. */
                 ifVersion?: components["parameters"]["changeIfVersion"];
             };
             header?: {
@@ -5720,7 +5732,7 @@ export interface operations {
                 minCalls?: components["parameters"]["changeMinCalls"];
                 /** @description Changes nothing, and says what readers would get. Unless `force` is set, the response waits for the running readers to check the value, and is a 422 if one refuses it. */
                 dryRun?: components["parameters"]["changeDryRun"];
-                /** @description The write gets 412 unless the layer is at this version, or with 0 does not exist, and has no change under way. */
+                /** @description The write gets 412 unless the layer is at this version, or with 0 does not exist. During a change of the layer it must be the version of that change, which the write then replaces. */
                 ifVersion?: components["parameters"]["changeIfVersion"];
             };
             header?: {
@@ -5786,7 +5798,7 @@ export interface operations {
                 minCalls?: components["parameters"]["changeMinCalls"];
                 /** @description Changes nothing, and says what readers would get. Unless `force` is set, the response waits for the running readers to check the value, and is a 422 if one refuses it. */
                 dryRun?: components["parameters"]["changeDryRun"];
-                /** @description The write gets 412 unless the layer is at this version, or with 0 does not exist, and has no change under way. */
+                /** @description The write gets 412 unless the layer is at this version, or with 0 does not exist. During a change of the layer it must be the version of that change, which the write then replaces. */
                 ifVersion?: components["parameters"]["changeIfVersion"];
             };
             header?: {
@@ -6171,7 +6183,7 @@ export interface operations {
                 minCalls?: components["parameters"]["changeMinCalls"];
                 /** @description Changes nothing, and says what readers would get. Unless `force` is set, the response waits for the running readers to check the value, and is a 422 if one refuses it. */
                 dryRun?: components["parameters"]["changeDryRun"];
-                /** @description The write gets 412 unless the layer is at this version, or with 0 does not exist, and has no change under way. */
+                /** @description The write gets 412 unless the layer is at this version, or with 0 does not exist. During a change of the layer it must be the version of that change, which the write then replaces. */
                 ifVersion?: components["parameters"]["changeIfVersion"];
             };
             header?: {

@@ -150,7 +150,7 @@ function describeRoutingKey(key: string, { type, kv, prevKv }: Event): Finding[]
     (stored) => stored && decodeRules(stored.value),
   );
   const named = findAuthor(kv.value);
-  const { user, address } = (named?.replaces === (prevKv?.modRevision ?? 0) && named) || {};
+  const { user, address, reason } = (named?.replaces === (prevKv?.modRevision ?? 0) && named) || {};
   const common = { service: name.service, user, address, revision: kv.modRevision };
   const { rollout } = after ?? {};
   if (
@@ -171,7 +171,7 @@ function describeRoutingKey(key: string, { type, kv, prevKv }: Event): Finding[]
     (document) => abridge(describeRoutes(document?.routes ?? [], document?.affinity)) || undefined,
   );
   const isIgnored = type === 'put' && !after;
-  return isIgnored ? [] : [{ ns: name.ns, event: { type: 'rules', ...common, from, to } }];
+  return isIgnored ? [] : [{ ns: name.ns, event: { type: 'rules', ...common, from, to, reason } }];
 }
 
 function describeOriginKey(key: string, { type, kv, prevKv }: Event): Finding[] {

@@ -104,13 +104,13 @@ export class RulesStore {
   }
 
   /** Replaces the rules. Rejects with a `FieldError` if `parseRules` does, and with CONFLICT while a rollout is running. */
-  async put(name: ServiceId, rules: Rules, call: CallOptions, precondition?: Precondition) {
+  async put(name: ServiceId, rules: Rules, call: CallOptions, write: RulesWrite = {}) {
     const result = parseRules(rules);
     const change = (before: RulesDocument) => {
       refuseIfRunning(before);
       return { affinity: undefined, ...result, rollout: before.rollout };
     };
-    const { header } = await updateRules(this.#context, name, call, change, { precondition });
+    const { header } = await updateRules(this.#context, name, call, change, write);
     return { header, result };
   }
 

@@ -18,6 +18,8 @@ import type { ApiRequest } from './request.ts';
 type ListOptions = Omit<Layer, 'name'> & {
   /** Lists the layers of all namespaces. Default: false. */
   readonly all?: boolean | undefined;
+  /** Also lists the deleted layers that have kept their history, as `deleted`. Default: false. */
+  readonly deleted?: boolean | undefined;
   /** Lists only the names that begin with this text. Default: all. */
   readonly prefix?: string | undefined;
   /** The largest number of names in the response. Default: the server's. */
@@ -65,7 +67,7 @@ type Patience = {
 };
 
 type Conditions = {
-  /** The number of the version at which the layer must be, or 0 if it must not exist. Otherwise the write gets status 412. Default: none. */
+  /** The number of the version at which the layer must be, or 0 if it must not exist. During a change it is the version of that change. Otherwise the write gets status 412. Default: none. */
   readonly ifVersion?: number | undefined;
   /** The `ETag` of `get` or `source`. The write is refused with status 412 unless that is still current. Default: none. */
   readonly ifMatch?: string | undefined;
@@ -224,9 +226,12 @@ export const configs = {
     options: {
       /** With 0 the call resolves at once. By default it waits until the readers have followed. */
       readonly wait?: 0 | undefined;
+      /** Why the operator ends it, which its outcome shows. Default: none. */
+      readonly reason?: string | undefined;
     } = {},
   ): ApiRequest<ConfigRollout> {
-    const request = { method: 'PATCH', ...locate(layer, '/rollout', { id }), body: { state } } as const;
+    const body = { state, ...(options.reason && { reason: options.reason }) };
+    const request = { method: 'PATCH', ...locate(layer, '/rollout', { id }), body } as const;
     return options.wait === 0 ? request : { ...request, outcome: 'follow' };
   },
 

@@ -186,10 +186,19 @@ export function listInstances(
 export const getRules = (service: ServiceName): ApiRequest<Rules> => locate(service, 'rules');
 
 /** Replaces a service's traffic rules. An empty list of routes without `affinity` removes them. */
-export function putRules(service: ServiceName, body: Rules): ApiRequest<Rules> {
+export function putRules(
+  service: ServiceName,
+  body: Rules,
+  options: {
+    /** Why the operator makes the change, which its event shows. Default: none. */
+    readonly reason?: string | undefined;
+  } = {},
+): ApiRequest<Rules> {
+  const { path, query } = locate(service, 'rules');
   return {
     method: 'PUT',
-    ...locate(service, 'rules'),
+    path,
+    query: { ...query, ...options },
     body,
   };
 }

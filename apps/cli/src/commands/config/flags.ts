@@ -90,7 +90,11 @@ export const DIFF_FLAGS = {
   }),
 };
 
-export const LIST_FLAGS = { ...LAYER_FLAGS, all: bool('list the layers of all namespaces and lanes') };
+export const LIST_FLAGS = {
+  ...LAYER_FLAGS,
+  all: bool('list the layers of all namespaces and lanes'),
+  deleted: bool('also list the deleted layers that have kept their history'),
+};
 
 export const STATUS_FLAGS = {
   ...LAYER_FLAGS,

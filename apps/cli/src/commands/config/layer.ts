@@ -64,7 +64,7 @@ export function findBody<T>(registry: RegistryClient, request: ApiRequest<T>): P
 /** Reads all pages of the list. */
 export async function listConfigs(
   registry: RegistryClient,
-  options: Partial<Scope> & { readonly all?: boolean },
+  options: Partial<Scope> & { readonly all?: boolean; readonly deleted?: true | undefined },
 ): Promise<ConfigSummary[]> {
   const pages: (readonly ConfigSummary[])[] = [];
   let after: string | undefined;

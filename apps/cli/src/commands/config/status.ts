@@ -32,26 +32,33 @@ export const showList: Run<typeof LIST_FLAGS> = async (call) => {
   if (call.args.length > 0)
     throw badArgs('config list takes no arguments: config status shows one configuration');
 
-  const summaries = await listConfigs(await openRegistry(call), { ...readScope(call), all: call.flags.all });
+  const query = { ...readScope(call), all: call.flags.all, deleted: call.flags.deleted || undefined };
+  const summaries = await listConfigs(await openRegistry(call), query);
   const head = ['NAME', 'NAMESPACE', 'VERSION', 'FORMAT', 'WHEN', 'LATEST CHANGE', 'READERS'];
   return listView(head, summaries.flatMap(toLayerRows), () => summaries);
 };
 
 /** The last two cells are about the whole configuration, so beside several layers they get a row of their own. */
-export function toLayerRows({ name, secret, layers, rollout, readers }: ConfigSummary): string[][] {
+export function toLayerRows({
+  name,
+  secret,
+  layers,
+  deleted = [],
+  rollout,
+  readers,
+}: ConfigSummary): string[][] {
   const whole = [rollout?.state ?? '', describeCounts(readers)];
-  if (layers.length === 0) return [[name, '', '', '', '', ...whole]];
-
-  const isAlone = layers.length === 1;
-  const rows = layers.map((layer) => [
-    name,
-    formatScope(layer),
-    String(layer.version),
-    secret ? `${layer.format} (secret)` : layer.format,
-    layer.at ?? 'unknown',
-    ...(isAlone ? whole : ['', '']),
-  ]);
-  return isAlone ? rows : [...rows, [name, '(together)', '', '', '', ...whole]];
+  const cells = [
+    ...layers.map((layer) => [
+      formatScope(layer),
+      String(layer.version),
+      secret ? `${layer.format} (secret)` : layer.format,
+      layer.at ?? 'unknown',
+    ]),
+    ...deleted.map((layer) => [formatScope(layer), String(layer.version), '(deleted)', '']),
+  ];
+  if (cells.length <= 1) return [[name, ...(cells[0] ?? ['', '', '', '']), ...whole]];
+  return [...cells.map((row) => [name, ...row, '', '']), [name, '(together)', '', '', '', ...whole]];
 }
 
 export const showStatus: Run<typeof STATUS_FLAGS> = async (call) => {

@@ -45,7 +45,8 @@ export const CONFIG_CHANGE_HANDLERS = {
   },
   async patchConfig(context, request) {
     const id = parseLayer(request);
-    const precondition = parsePrecondition(request, id);
+    // A patch builds on the promoted text, so it would drop the edits of the version that its condition names.
+    const precondition = parsePrecondition(request, id, { mayReplace: request.query.now === true });
     const patch = decodeBody(await request.bytes());
 
     return write(context, request, (options) =>
@@ -62,7 +63,8 @@ export const CONFIG_CHANGE_HANDLERS = {
   },
   rollBackConfig(context, request) {
     const id = parseLayer(request);
-    const precondition = parsePrecondition(request, id);
+    // Without a target, the rollback would go back from the promoted version, and not from the one that its condition names.
+    const precondition = parsePrecondition(request, id, { mayReplace: request.query.version !== undefined });
     const run = (options: Options) =>
       context.configs.rollback(id, request.query.version, { ...options, precondition }, request.call);
     // A rollback that ends a change under way answers with that change. Only one that asks for a trial can be rolled back itself.
@@ -164,13 +166,16 @@ const toEtag = (rollout: ConfigRollout) =>
 function parsePrecondition(
   request: Pick<V1Request<'deleteConfig'>, 'header' | 'query'>,
   id: LayerId,
+  { mayReplace } = { mayReplace: true },
 ): WriteOptions['precondition'] {
   const { ifVersion } = request.query;
   const ifMatch = parseEtags(request.header('if-match'), 'If-Match');
   const ifNoneMatch = parseEtags(request.header('if-none-match'), 'If-None-Match');
   if ((ifVersion ?? ifMatch ?? ifNoneMatch) === undefined) return undefined;
 
-  return (current) => {
+  return (current, isUnderWay) => {
+    // Only a client that names the version of a change under way has shown that it knows what it replaces.
+    if (isUnderWay && (!mayReplace || ifVersion === undefined)) return false;
     if (ifVersion !== undefined && ifVersion !== (current?.version ?? 0)) return false;
 
     const matches = (list: NonNullable<typeof ifMatch>) =>

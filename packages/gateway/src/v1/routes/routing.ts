@@ -25,7 +25,8 @@ export const ROUTING_HANDLERS = {
     const service = parseServiceId(request);
     const precondition = readPrecondition(context, request);
     const rules = await request.json();
-    return encode(context, await context.registry.rules.put(service, rules, request.call, precondition));
+    const write = { precondition, reason: request.query.reason || undefined };
+    return encode(context, await context.registry.rules.put(service, rules, request.call, write));
   },
   getRollout: async (context, request) =>
     encode(context, await context.registry.rollouts.get(parseServiceId(request), request.call)),
