@@ -33,5 +33,6 @@ export function spawnStart({ flags, env }: StartPlan): Child {
 /** Resolves when the members and the samples serve. */
 export async function waitUntilUp(child: Child): Promise<Child> {
   await child.ready(async () => assert.match(child.output, /Ctrl-C stops everything in order/), 60_000);
+  assert.doesNotMatch(child.output, /unrecognized environment variable MUSTER_PROJECT_DIR/);
   return child;
 }

@@ -29,7 +29,9 @@ if (flags.help || flags.h) {
   process.exit(0);
 }
 
-process.chdir(process.env.MUSTER_PROJECT_DIR ?? '.');
+process.chdir(process.env.MUSTER_PROJECT_DIR || '.');
+// The members warn of every variable with their prefix that they do not know.
+delete process.env.MUSTER_PROJECT_DIR;
 process.env.NODE = process.execPath;
 // The samples must not join a registry that the terminal names for other programs.
 delete process.env.MUSTER_ENDPOINTS;
