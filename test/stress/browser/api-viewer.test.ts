@@ -1,7 +1,8 @@
 /** The API viewer at `/docs` in a real browser, and the security policy of the web pages. */
 import assert from 'node:assert/strict';
 import { after, afterEach, before, beforeEach, describe, test } from 'node:test';
-import { type Browser, chromium, type Locator, type Page } from 'playwright-core';
+import { type Browser, chromium, type Page } from 'playwright-core';
+import { authorize, execute, press } from '../../support/api-page.ts';
 import { debianProgram } from '../../support/debian.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { startNginx } from '../../support/proxies.ts';
@@ -17,26 +18,6 @@ let browser: Browser;
 let page: Page;
 let asked: string[];
 let faults: string[];
-
-/** A real click would first wait for the page to stop moving, which takes a second for each. */
-const press = (button: Locator) => button.dispatchEvent('click');
-
-/** Executes an operation as its form is filled in at first, apart from `given`. Resolves with the response shown. */
-async function execute(id: string, given: Record<string, string> = {}) {
-  const operation = page.locator(`.opblock[id$="-${id}"]`);
-  await press(operation.locator('.opblock-summary-control'));
-  await press(operation.locator('.try-out__btn'));
-  for (const [name, value] of Object.entries(given)) {
-    const field = operation.locator(name === 'body' ? 'textarea' : `[data-param-name="${name}"] input`);
-    await field.fill(value);
-    // Swagger UI 5.36 takes a field's text only after a pause, or when the field is left.
-    await field.blur();
-  }
-  await press(operation.locator('.execute'));
-  const response = operation.locator('.live-responses-table tbody');
-  const status = Number.parseInt((await response.locator('.response-col_status').textContent()) ?? '', 10);
-  return { status, body: (await response.locator('pre').first().textContent()) ?? '' };
-}
 
 describe('the API viewer', { skip: CHROMIUM === undefined }, () => {
   before(async () => {
@@ -75,7 +56,7 @@ describe('the API viewer', { skip: CHROMIUM === undefined }, () => {
       ['putInstance', { name: 'orders', id: 'o1' }],
       ['putKey', { key: 'flags/dark', body: 'on' }],
     ] as const) {
-      const { status, body } = await execute(id, given);
+      const { status, body } = await execute(page, id, given);
       assert.equal(status, 201, body);
     }
     assert.equal(await (await fetch(`${member}/v1/kv/flags/dark`)).text(), 'on');
@@ -112,20 +93,17 @@ describe('the API viewer', { skip: CHROMIUM === undefined }, () => {
     const proxy = await startNginx(NGINX as string, [member, member, member]);
     t.after(() => proxy.stop());
     await page.goto(`${proxy.bare}/docs`);
-    assert.match((await execute('getStatus')).body, /"raftIndex"/);
+    assert.match((await execute(page, 'getStatus')).body, /"raftIndex"/);
     assertOnlyAsked(proxy.bare);
   });
 
   test('needs no login, and takes a token', async () => {
     await enableAuth(member, 'secret');
     await page.goto(`${member}/docs/`);
-    assert.equal((await execute('listMembers')).status, 401);
-    const login = await execute('login', { body: '{"name":"root","password":"secret"}' });
-    await press(page.locator('.btn.authorize'));
-    await page.locator('#auth-bearer-value').fill(JSON.parse(login.body).token);
-    await page.keyboard.press('Enter');
-    await press(page.locator('.close-modal'));
-    assert.equal((await execute('getStatus')).status, 200);
+    assert.equal((await execute(page, 'listMembers')).status, 401);
+    const login = await execute(page, 'login', { body: '{"name":"root","password":"secret"}' });
+    await authorize(page, JSON.parse(login.body).token);
+    assert.equal((await execute(page, 'getStatus')).status, 200);
     assertOnlyAsked(member);
   });
 });

@@ -24,6 +24,8 @@ export const otherMembers = signal<readonly string[]>([]);
 /** The epoch of the page's store. It is `undefined` if its server is no member. */
 let epoch: string | undefined;
 
+export const getEpoch = (): string | undefined => epoch;
+
 /** The members' addresses outlast a reload, because a server that has forgotten the login does not tell them. */
 let advertised = readStored<string[]>('members') ?? [];
 

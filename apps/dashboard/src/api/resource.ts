@@ -10,6 +10,10 @@ import { isLeaderless } from './failover.ts';
 /** Both are absent while it loads. If both are present, `data` is the last that could be read. */
 export type Resource<T> = { readonly data?: T | undefined; readonly error?: unknown };
 
+/** Whether the first attempt to load has ended, in success or not. */
+export const hasSettled = ({ data, error }: Resource<unknown>): boolean =>
+  data !== undefined || error !== undefined;
+
 type Source<T> = (report: (next: Resource<T>) => void, signal: AbortSignal) => Promise<void>;
 
 const RETRY_MS = 2_000;

@@ -11,6 +11,7 @@ import { CopyAsCurl } from './copy-as-curl.tsx';
 import { Dialog } from './dialog.tsx';
 import { FormError } from './form-error.tsx';
 import { number } from './format.ts';
+import { mayDiscardText } from './unsaved.ts';
 
 const FAILURES_SHOWN = 3;
 
@@ -23,29 +24,35 @@ type ActionProps = {
   readonly isDangerous?: boolean;
   /** The request for what is typed at present. An error says why there is none. A function is asked again when it is sent. */
   readonly request: Requests | Error | (() => Requests | Error);
-  /** It gets the response's body after a success, before the dialog closes. */
+  /** It gets the body of each successful response, before the dialog closes. */
   readonly onDone?: (body: unknown) => void;
   /** It runs after a failure. The dialog stays open and shows the reason. */
   readonly onFailed?: (error: unknown) => void;
   readonly onClose: () => void;
+  /** A warning above the buttons. It is hidden while the request is under way, whose own effect may cause it. */
+  readonly caveat?: ComponentChildren;
   /** What will happen, and the fields. */
   readonly children?: ComponentChildren;
 };
 
 export function ActionDialog(props: ActionProps) {
-  const { title, verb, isDangerous, onDone, onFailed, onClose, children } = props;
+  const { title, verb, isDangerous, onDone, onFailed, onClose, caveat, children } = props;
   const [{ isBusy, error }, setState] = useState<{ isBusy?: boolean; error?: unknown }>({});
   const requestNow = () => (typeof props.request === 'function' ? props.request() : props.request);
   const request = requestNow();
   const [batch] = useState((): Batch => ({ done: new Set(), isClosed: false }));
   useEffect(() => () => void (batch.isClosed = true), []);
+  const onSent = (body: unknown) => {
+    onDone?.(body);
+    if (batch.done.size % 10 === 0) setState({ isBusy: true });
+  };
   const submit = async () => {
     if (isBusy) return;
     const request = requestNow();
     if (request instanceof Error) return setState({ error: request });
     setState({ isBusy: true });
     try {
-      if (Array.isArray(request)) await sendAll(request, batch, () => setState({ isBusy: true }));
+      if (Array.isArray(request)) await sendAll(request, batch, onSent);
       else {
         const { body } = await sendGuarded(request);
         onDone?.(body);
@@ -58,14 +65,15 @@ export function ActionDialog(props: ActionProps) {
     refresh();
   };
   return (
-    <Dialog title={title} onSubmit={submit} onClose={onClose}>
+    <Dialog title={title} onSubmit={submit} onClose={onClose} mayClose={mayDiscardText}>
       {children}
+      {!isBusy && caveat}
       {error !== undefined && <FormError error={error} />}
       <footer>
         <button type="submit" class={isDangerous ? 'danger' : 'primary'} aria-disabled={isBusy}>
           {isBusy ? `Sending… ${batch.done.size || ''}` : verb}
         </button>
-        <button type="button" onClick={onClose}>
+        <button type="button" onClick={() => mayDiscardText() && onClose()}>
           Cancel
         </button>
         {!(request instanceof Error) && (
@@ -88,18 +96,20 @@ const toUrl = ({ path, query }: ApiRequest): string => path + encodeQuery(query)
 async function sendAll(
   requests: readonly GuardedRequest[],
   batch: Batch,
-  onProgress: () => void,
+  onSent: (body: unknown) => void,
 ): Promise<void> {
   const unsent = requests.filter((request) => !batch.done.has(toUrl(request)));
   const failures: string[] = [];
   await mapInParallel(unsent, async (request) => {
     if (batch.isClosed) return;
     await sendGuarded(request).then(
-      () => batch.done.add(toUrl(request)),
+      ({ body }) => {
+        batch.done.add(toUrl(request));
+        onSent(body);
+      },
       (error) =>
         failures.push(`${decodeURIComponent(request.path.replace(/.*\//, ''))}: ${getErrorMessage(error)}`),
     );
-    if (batch.done.size % 10 === 0) onProgress();
   });
   if (failures.length === 0) return;
   const summary = `${number(failures.length)} of ${number(requests.length)} failed, and only those are sent if you try again.`;

@@ -1,7 +1,22 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RegistryEvent } from '@muster/contract';
+import { describeRoutes } from '@muster/services';
 import { wordEvent } from './describe-event.ts';
+
+test('traffic rules are worded as what the service now does', () => {
+  const beta = { headers: { 'x-beta': '1' }, to: [{ version: '3' }] };
+  const split = { to: [{ weight: 80 }, { version: '2', weight: 20 }] };
+  const word = (...rules: Parameters<typeof describeRoutes>) =>
+    wordEvent({ type: 'rules', time: '', revision: 2, service: 's', to: describeRoutes(...rules) }).predicate;
+
+  assert.equal(word([split]), 'now sends 20 % of its calls to version 2 and 80 % to its other instances');
+  assert.equal(
+    word([beta, { to: [{ zone: 'a' }] }], { cookie: 'id' }),
+    'now sends the calls for x-beta=1 to version 3, and sends the other calls to the instances with zone=a, ' +
+      'and keeps sessions together by the cookie id',
+  );
+});
 
 test('an event is a sentence, whose colour is that of the state to which it has led', () => {
   const word = (event: Pick<RegistryEvent, 'type' | 'from' | 'to'>) => {

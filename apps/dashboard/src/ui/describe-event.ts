@@ -1,6 +1,7 @@
 /** Says in words what an event means. */
 import { DEFAULT_NAMESPACE, type RegistryEvent } from '@muster/contract';
 import type { Tone } from './badge.tsx';
+import { wordRules } from './describe-rules.ts';
 
 /** The tones of the values of `health` and `status`. */
 const TONES = new Map<string | undefined, Tone>([
@@ -23,7 +24,13 @@ export const SYNC_STATES: Readonly<Record<string, string>> = {
 };
 
 /** The subject and the predicate make a sentence. The tone is that of the state to which the event has led. */
-type Wording = { readonly subject: string; readonly predicate: string; readonly tone: Tone };
+type Wording = {
+  readonly subject: string;
+  readonly predicate: string;
+  readonly tone: Tone;
+  /** The words before the event's user, if that is not who has done what the predicate says. Default: `by`. */
+  readonly byline?: string;
+};
 
 export function wordEvent({
   type,
@@ -62,7 +69,7 @@ export function wordEvent({
     case 'config':
       return wordConfigEvent(say, { layer, state, to });
     case 'rules':
-      return say(to === undefined ? 'had its traffic rules removed' : `got the traffic rules ${to}`);
+      return say(to === undefined ? 'had its traffic rules removed' : wordRules(to));
     case 'rollout':
       if (to === 'rolled-back') return say(`had version ${version} rolled back`, 'bad');
       return to === 'promoted'
@@ -113,5 +120,8 @@ function wordConfigEvent(
   const where = place === DEFAULT_NAMESPACE ? '' : ` in ${place}`;
   if (to === undefined) return say(`was deleted as a configuration${where}`);
   if (state === 'promoted') return say(`was configured${where}: ${to}`);
-  return say(`was not changed${where}: ${to}`, state === 'replaced' ? 'neutral' : 'bad');
+
+  const outcome = `${to.replace(/,.*/, '')} was ${state.replace('-', ' ')}`;
+  const wording = say(`was not changed${where}: ${outcome}.`, state === 'replaced' ? 'neutral' : 'bad');
+  return { ...wording, byline: 'It was written by' };
 }

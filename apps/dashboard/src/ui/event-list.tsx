@@ -31,7 +31,7 @@ export function EventList({ events }: { readonly events: readonly RegistryEvent[
 
 function EventRow({ event }: { readonly event: RegistryEvent }) {
   const { time, service, instance, config, user, address, reason } = event;
-  const { subject, predicate, tone } = wordEvent(event);
+  const { subject, predicate, tone, byline = 'by' } = wordEvent(event);
   const url = config
     ? configHref(event.layer ?? { name: config })
     : service && href(['services', service, ...(instance ? [instance] : [])]);
@@ -44,7 +44,7 @@ function EventRow({ event }: { readonly event: RegistryEvent }) {
         {url ? <a href={url}>{subject}</a> : subject} {predicate}{' '}
         {(user ?? address) && (
           <span class="muted">
-            by {user ? <strong>{user}</strong> : 'somebody'} {address && `at ${address}`}
+            {byline} {user ? <strong>{user}</strong> : 'somebody'} {address && `at ${address}`}
           </span>
         )}{' '}
         {reason && <q>{reason}</q>}

@@ -16,7 +16,8 @@ type TableProps<T> = {
   /** The first column names the row. */
   readonly columns: readonly Column<T>[];
   readonly rows: readonly T[];
-  readonly getKey: (row: T) => string;
+  /** Without it, a row is known by its position. */
+  readonly getKey?: (row: T) => string;
   readonly pageSize?: number;
   /** It is shown instead of a table without rows. */
   readonly empty?: string;
@@ -42,8 +43,8 @@ export function Table<T>({ label, columns, rows, getKey, pageSize = 25, empty }:
           </tr>
         </thead>
         <tbody>
-          {shown.map((row) => (
-            <tr key={getKey(row)}>
+          {shown.map((row, at) => (
+            <tr key={getKey?.(row) ?? at}>
               {columns.map((column, index) => {
                 const Cell = index === 0 ? 'th' : 'td';
                 return (

@@ -1,4 +1,4 @@
-/** Asks before text that was typed is thrown away: by Back, a link, a reload or the closing of the tab. */
+/** Asks before text that was typed is thrown away: by Cancel, Escape, Back, a link, a reload or the closing of the tab. */
 import { useLayoutEffect } from 'preact/hooks';
 
 let unsavedEditors = 0;

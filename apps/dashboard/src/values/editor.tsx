@@ -65,7 +65,7 @@ type Stored = { readonly epoch: string; readonly found: { readonly modRevision: 
 type Intent<State> = {
   /** The label of the dialog's button, such as `Save`. */
   readonly verb: string;
-  /** Returns the value in a state, or `undefined` if there is none. */
+  /** Returns the value in a state, or `undefined` if there is none or the person may not read it. */
   readonly getText: (state: State) => string | undefined;
   /** Words the change since `seen`, such as `Somebody else has deleted this key`. */
   readonly whoDid: (seen: State) => string;
@@ -92,13 +92,16 @@ export function useSeen<State extends Stored>(
     setSeen(now);
     setTimeout(() => form?.requestSubmit());
   };
+  const [before, after] = [getText(seen), getText(now)];
+  const isShown = (before ?? after) !== undefined;
   const conflict = (
     <Notice tone="warn">
       <div class="conflict">
         <p>
-          <strong>{cause} in the meantime.</strong> This is that change, which yours would replace:
+          <strong>{cause} in the meantime.</strong>{' '}
+          {isShown ? 'This is that change, which yours would replace:' : 'Your change would replace that.'}
         </p>
-        <Differences before={getText(seen) ?? ''} after={getText(now) ?? ''} />
+        {isShown && <Differences before={before ?? ''} after={after ?? ''} />}
         <button type="button" class="accept" onClick={(event) => accept(event.currentTarget.form)}>
           {verb} anyway
         </button>

@@ -12,7 +12,7 @@ const MARKUP = '<img src=x onerror=alert(1)>';
 let world: Console;
 let page: Page;
 
-const { go, button, dialog, editor, card, submit } = drive(() => page);
+const { go, button, dialog, editor, card, submit, discard } = drive(() => page);
 const row = (table: string, name: string | RegExp) =>
   page.getByRole('table', { name: table, exact: true }).getByRole('row', { name });
 
@@ -170,7 +170,7 @@ async function rollout(t: TestContext): Promise<void> {
     .getByText(/orders-\d.*pageSize/)
     .waitFor();
   assert.equal(await editor().inputValue(), 'pageSize: many\n');
-  await submit('Cancel');
+  await discard();
   await row('Answers to the change', /refused pageSize/)
     .first()
     .waitFor();
@@ -223,13 +223,13 @@ async function secret(): Promise<void> {
   await world.admin.addUser('olga', { 'config/': 'READWRITE' });
   page = await world.open('#/config/db', { user: 'olga' });
   await page.getByText('You may not read this text').waitFor();
-  await row('Merged value', 'password hidden default').waitFor();
+  await row('Merged value', /\(hidden\).* hidden default/).waitFor();
 
   await button('Edit').click();
   await editor().fill('password: second-s3cret\n');
   await submit('Save');
   await page.getByRole('button', { name: 'Version 2 current olga' }).waitFor();
-  await row('Changed fields', 'password changed').waitFor();
+  await row('Changed fields', '(hidden) changed').waitFor();
   assert.doesNotMatch(await page.content(), /s3cret/);
   assert.deepEqual(await get('db'), { password: 'second-s3cret' });
 }

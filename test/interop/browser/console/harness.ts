@@ -87,7 +87,20 @@ export function drive(getPage: () => Page) {
       await press(name);
       await dialog().waitFor({ state: 'detached' });
     },
+    /** Cancels a dialog into which something was typed. */
+    async discard(): Promise<void> {
+      await answer(getPage(), true, () => press('Cancel'));
+      await dialog().waitFor({ state: 'detached' });
+    },
   };
+}
+
+/** Does something that makes the browser ask whether to discard typed text, and answers. */
+export async function answer(page: Page, isYes: boolean, action: () => Promise<unknown>): Promise<void> {
+  const asked = page
+    .waitForEvent('dialog')
+    .then((question) => (isYes ? question.accept() : question.dismiss()));
+  await Promise.all([asked, action()]);
 }
 
 export async function logIn(page: Page, user: string, password = PASSWORD): Promise<void> {

@@ -4,7 +4,7 @@ import { after, before, describe, test } from 'node:test';
 import type { EntryResource, Instance, LeaseResource, Rollout, Rules } from '@muster/contract';
 import type { Page } from 'playwright-core';
 import { until } from '../../../support/until.ts';
-import { type Console, drive, NEEDS_CHROMIUM, startConsole } from './harness.ts';
+import { answer, type Console, drive, NEEDS_CHROMIUM, startConsole } from './harness.ts';
 
 let world: Console;
 let page: Page;
@@ -25,7 +25,7 @@ describe('work in the console', NEEDS_CHROMIUM, () => {
   });
   after(() => world?.close());
 
-  test("Back, a reload and Escape ask before they discard a key's text", async () => {
+  test("Back, a reload, Escape and Cancel ask before they discard a key's text", async () => {
     await call('PUT', '/v1/kv/motd', 'a: 1');
     await keepsText('#/keys?key=motd', 'Edit');
   });
@@ -40,14 +40,6 @@ describe('work in the console', NEEDS_CHROMIUM, () => {
   test("a configuration's rollback shows a colleague's version before it replaces that", outdatedRollback);
   test('Revoke spares the lease of a holder that has released the lock', outdatedRevocation);
 });
-
-/** Does something that makes the browser ask, and answers. */
-async function answer(isYes: boolean, action: () => Promise<unknown>): Promise<void> {
-  const asked = page
-    .waitForEvent('dialog')
-    .then((question) => (isYes ? question.accept() : question.dismiss()));
-  await Promise.all([asked, action()]);
-}
 
 /** Confirms the dialog, expects this refusal, and cancels. */
 async function expectRefusal(verb: string, refusal: string | RegExp): Promise<void> {
@@ -66,14 +58,15 @@ async function keepsText(hash: string, opener: string): Promise<void> {
   const escapeTwice = async () => {
     for (const key of ['Escape', 'Escape']) await page.keyboard.press(key);
   };
-  for (const leave of [goBack, () => page.evaluate(() => location.reload()), escapeTwice]) {
-    await answer(false, leave);
+  const reload = () => page.evaluate(() => location.reload());
+  for (const leave of [goBack, reload, escapeTwice, () => press('Cancel')]) {
+    await answer(page, false, leave);
     await until(() => page.url() === url);
     await editor().click();
     assert.equal(await editor().inputValue(), 'a: 2');
   }
 
-  await answer(true, goBack);
+  await answer(page, true, goBack);
   await page.getByRole('heading', { name: 'Locks' }).waitFor();
 }
 

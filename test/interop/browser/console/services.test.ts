@@ -12,7 +12,7 @@ import { fleet, SICK } from '../../../support/fleet.ts';
 import { freePorts } from '../../../support/ports.ts';
 import { slowCaller } from '../../../support/slow-caller.ts';
 import { IS_STRESS, stressTest } from '../../../support/stress.ts';
-import { type Console, checkView, NEEDS_CHROMIUM, startConsole } from './harness.ts';
+import { answer, type Console, checkView, NEEDS_CHROMIUM, startConsole } from './harness.ts';
 
 const MARKUP = '<img src=x onerror=alert(1)>';
 
@@ -203,7 +203,7 @@ describe('the registry in the console', NEEDS_CHROMIUM, () => {
     assert.equal(await weight.inputValue(), '-3');
     await weight.fill('7');
     await runInShell(await copyAsCurl());
-    await page.keyboard.press('Escape');
+    await answer(page, true, () => page.keyboard.press('Escape'));
     await card('Registration').getByText('7 (set by an operator)').waitFor();
   });
 
@@ -220,7 +220,7 @@ describe('the registry in the console', NEEDS_CHROMIUM, () => {
 
     await button('Copied').click();
     await page.getByRole('alert').getByText('Its weight was set to 9 meanwhile').waitFor();
-    await page.keyboard.press('Escape');
+    await answer(page, true, () => page.keyboard.press('Escape'));
     await world.admin.call('DELETE', `${at('copied/c1')}/override`);
     await world.admin.call('DELETE', at('copied/c1'));
     await goTo('#/services/orders/o1');

@@ -9,6 +9,7 @@ import type { Page } from 'playwright-core';
 import {
   type Console,
   checkView,
+  drive,
   NEEDS_CHROMIUM,
   startConsole,
 } from '../../../interop/browser/console/harness.ts';
@@ -24,7 +25,7 @@ let page: Page;
 const go = (hash: string) => page.evaluate((to) => location.assign(location.pathname + to), hash);
 const button = (name: string) => page.getByRole('button', { name, exact: true });
 const link = (name: string) => page.getByRole('main').getByRole('link', { name, exact: true });
-const dialog = () => page.getByRole('dialog');
+const { dialog, discard } = drive(() => page);
 const editor = () => dialog().locator('textarea');
 const card = (name: string) => page.getByRole('region', { name });
 const shows = (text: string | RegExp) => page.getByRole('main').getByText(text).first().waitFor();
@@ -51,11 +52,11 @@ function run(program: string, args: readonly string[], input = '', env = {}): Pr
 const ctl = (...args: string[]) => run(MUSTERCTL, [`--endpoints=${world.cluster.endpoints[0]}`, ...args]);
 
 /** Copies the dialog's command, cancels the dialog, and gives the command to a shell. */
-async function pasteIntoShell(env = {}): Promise<void> {
+async function pasteIntoShell({ isTyped = false, env = {} } = {}): Promise<void> {
   await button('Copy as curl').click();
   await button('Copied').waitFor();
   const command = await page.evaluate(() => navigator.clipboard.readText());
-  await submit('Cancel');
+  await (isTyped ? discard() : submit('Cancel'));
   await run('sh', [], command, env);
 }
 
@@ -219,14 +220,14 @@ async function copiedCommands(): Promise<void> {
   await button('Create').click();
   await dialog().getByText('exists already').waitFor();
   await dialog().getByLabel('Key', { exact: true }).fill(key);
-  await pasteIntoShell();
+  await pasteIntoShell({ isTyped: true });
   assert.equal(await textAt(key), AWKWARD);
   await link(key).click();
   // The second is longer than an argument of a program may be.
   for (const value of [`${AWKWARD}€`, AWKWARD + 'long '.repeat(30_000)]) {
     await button('Edit').click();
     await editor().fill(value);
-    await pasteIntoShell();
+    await pasteIntoShell({ isTyped: true });
     assert.equal(await textAt(key), value);
     await card('Value')
       .getByText(`${Buffer.byteLength(value).toLocaleString('en-US')} bytes`)
@@ -291,7 +292,7 @@ async function limitedUser(): Promise<void> {
   await editor().fill('false');
   const login = { name: 'eve', password: 'secret' };
   const { token } = await world.admin.call<{ token: string }>('POST', '/v1/auth/login', login);
-  await pasteIntoShell({ MUSTER_TOKEN: token });
+  await pasteIntoShell({ isTyped: true, env: { MUSTER_TOKEN: token } });
   await card('Value').getByText('false').waitFor();
   await go('#/config');
   await link('shop/orders').waitFor();

@@ -104,7 +104,7 @@ async function changes(): Promise<void> {
   assert.deepEqual(
     (await sentences.allInnerTexts()).reverse().map((text) => text.replace(/ by somebody at 127.*/s, '')),
     [
-      'prices got the traffic rules version=1',
+      'prices now sends its calls to version 1',
       'prices sends 5 % of its calls to version 2',
       'prices had version 2 rolled back',
       'prices/p1 was set to weight 2',
@@ -240,9 +240,9 @@ async function drains(): Promise<void> {
   }
   await go('#/services?q=service=tills');
   await button('Resume 2 instances').click();
-  await page.getByRole('dialog', { name: 'Resume 1 of 2 instances' }).waitFor();
+  await page.getByRole('dialog', { name: 'Resume 0 of 2 instances' }).waitFor();
   await checkView(page, 'resume-dialog');
-  await dialog().getByLabel('its disk').check();
+  for (const reason of ['its disk', 'a power cut']) await dialog().getByLabel(reason).check();
   await submit('Resume');
   await button('Drain 2 instances').waitFor();
 }

@@ -56,7 +56,7 @@ test('the slider and the buttons of a rollout move the calls', NEEDS_CHROMIUM, a
   await card.getByRole('row', { name: 'Instances 2 of 2 2 of 2' }).waitFor();
   await page
     .getByRole('table', { name: 'Lanes' })
-    .getByRole('row', { name: /alice mine.* no service/ })
+    .getByRole('row', { name: /alice .* mine.* no service/ })
     .waitFor();
   await slide(90);
   await awaitShare(0.9);
@@ -65,6 +65,7 @@ test('the slider and the buttons of a rollout move the calls', NEEDS_CHROMIUM, a
 
   const start = async () => {
     await click('Start a rollout');
+    await dialog.getByLabel('Version', { exact: true }).fill('2.2.0');
     await dialog.getByLabel('Least duration').fill('1h');
     await confirm('Start');
     await card.getByText(/2\.2\.0 running at 5 %/).waitFor();

@@ -5,29 +5,40 @@ import { configs } from '@muster/sdk/admin';
 import { useState } from 'preact/hooks';
 import { getErrorMessage } from '../../api/errors.ts';
 import { label } from '../../api/raw-names.ts';
-import { useLoaded } from '../../api/resource.ts';
+import { hasSettled, type Resource, useLoaded } from '../../api/resource.ts';
 import { json, userName } from '../../api/session.ts';
 import { ActionDialog } from '../../ui/action.tsx';
 import { Checkbox, Field } from '../../ui/dialog.tsx';
 import { Notice } from '../../ui/states.tsx';
 import { createDraft, valueOfDraft } from '../../values/draft.ts';
-import { Editor, useSeen } from '../../values/editor.tsx';
-import { nameWriter, rememberOwnWrite } from '../../values/own-write.ts';
+import { Editor } from '../../values/editor.tsx';
+import { rememberOwnWrite } from '../../values/own-write.ts';
+import { ChangeUnderWay, type LiveLayer, useCondition, useReplacement } from './conditions.tsx';
 import { Comparison } from './history.tsx';
-import { getText, isSameLayer, type Layer, loadSource, nameLayer, type SourceState } from './layer.ts';
+import {
+  findChangedLayer,
+  getText,
+  isOpen,
+  isSameLayer,
+  type Layer,
+  loadSource,
+  nameLayer,
+} from './layer.ts';
 
 const STORED_AUTHOR = 'muster-author';
 
-/** `now` follows the store while the dialog is open. */
-type WriteProps = { readonly layer: Layer; readonly now: SourceState; readonly onClose: () => void };
+export type WriteProps = LiveLayer & { readonly onClose: () => void };
 
-/** Returns the options that every dialog sends with its change, and the fields that ask for its note and its author. */
+/** Returns the options that every dialog sends with its change, the fields that ask for its note and its author, and the first alone. */
 function useNote() {
   const [author, setAuthor] = useState(localStorage.getItem(STORED_AUTHOR) ?? '');
   const [note, setNote] = useState('');
+  const noteField = (
+    <Field label="Note" name="note" placeholder="The reason for the change" value={note} onText={setNote} />
+  );
   const fields = (
     <div class="fields">
-      <Field label="Note" name="note" placeholder="The reason for the change" value={note} onText={setNote} />
+      {noteField}
       {!userName.value && (
         <Field
           label="Author"
@@ -41,7 +52,7 @@ function useNote() {
     </div>
   );
   const by = userName.value ? undefined : author.trim() || 'console';
-  return [{ by, note: note.trim() || undefined, wait: 'offer' }, fields] as const;
+  return [{ by, note: note.trim() || undefined, wait: 'offer' }, fields, noteField] as const;
 }
 
 /** Returns how a change is to be tried, or the mistake in that, and the fields that ask for it. */
@@ -74,23 +85,6 @@ function readTrial(skipsTrial: boolean, minCalls: string): { now?: true; minCall
     : new Error('The calls must be a whole number.');
 }
 
-/**
- * Returns the condition under which a write replaces only what the person has seen, and a notice if somebody else was faster.
- * `isDone` says that the layer is as the dialog would leave it.
- */
-function useCondition({ layer, now }: WriteProps, verb: string, isDone: boolean) {
-  const source = typeof now === 'object' ? now : undefined;
-  const state = { epoch: '', found: source && { ...source, modRevision: source.version } };
-  const whoDid = () =>
-    source
-      ? `${nameWriter(nameLayer(layer), source.version)} written version ${source.version}`
-      : 'This layer was deleted';
-  const [{ found }, conflict] = useSeen(state, { verb, whoDid, isDone, getText: (seen) => seen.found?.text });
-
-  if (now === 'hidden') return [{}, undefined] as const;
-  return [found ? { ifMatch: found.etag } : ({ ifNoneMatch: '*' } as const), conflict] as const;
-}
-
 /** A version with a trial becomes the layer's text long after its dialog has closed. */
 function rememberVersion(layer: Layer, body: unknown): void {
   const [written] = (body as ConfigRollout).layers;
@@ -106,19 +100,17 @@ export function EditLayer(props: WriteProps & { readonly known: ConfigSummary | 
   const [trial, trialFields] = useTrial();
   const [said, noteFields] = useNote();
   const text = valueOfDraft(draft, original);
-  const [condition, conflict] = useCondition(props, 'Save', getText(now) === text);
+  const { condition, conflict, caveat } = useCondition(props, 'Save', getText(now) === text);
 
   const layers = known?.layers ?? [];
   const own = layers.find((other) => isSameLayer(other, layer));
   const format = chosenFormat ?? (own ?? layers[0])?.format ?? 'yaml';
-  // A text that the person may not read has no ETag, but it has a version.
-  const [openedVersion] = useState(own?.version);
-  const ifVersion = now === 'hidden' ? openedVersion : undefined;
   const request = () => {
     if (text instanceof Error) return text;
     if (text.trim() === '') return new Error('The text is empty.');
     if (trial instanceof Error) return trial;
-    const options = { ...said, ...condition, ...trial, ifVersion };
+    if (condition instanceof Error) return condition;
+    const options = { ...said, ...condition, ...trial };
     return configs.set(
       layer,
       { text: format === 'binary' ? rawBytes(text) : text, format, secret: secret || undefined },
@@ -129,6 +121,7 @@ export function EditLayer(props: WriteProps & { readonly known: ConfigSummary | 
     <ActionDialog
       title={`${now === 'missing' ? 'Create' : 'Edit'} ${label(nameLayer(layer))}`}
       verb="Save"
+      caveat={caveat}
       request={request}
       onDone={(body) => rememberVersion(layer, body)}
       onClose={onClose}
@@ -153,8 +146,10 @@ export function EditLayer(props: WriteProps & { readonly known: ConfigSummary | 
   );
 }
 
-/** Keeps what others write into other fields meanwhile, so it needs no condition. */
-export function PatchLayer({ layer, onClose }: Omit<WriteProps, 'now'>) {
+/** Keeps what others write into other fields meanwhile, so it is no conflict if they do. */
+export function PatchLayer(props: WriteProps) {
+  const { layer, version, onClose } = props;
+  const [replacement, caveat] = useReplacement(props);
   const [path, setPath] = useState('');
   const [value, setValue] = useState('');
   const [isRemoval, setIsRemoval] = useState(false);
@@ -166,12 +161,20 @@ export function PatchLayer({ layer, onClose }: Omit<WriteProps, 'now'>) {
     if (!isRemoval && value.trim() === '')
       return new Error('The value is missing. Write "" for an empty text.');
     if (trial instanceof Error) return trial;
-    return configs.patch(layer, [{ path: path.trim(), ...(!isRemoval && { value }) }], { ...said, ...trial });
+    if (replacement instanceof Error) return replacement;
+    if (replacement && !trial.now)
+      return new Error('A patch ends another change only if it skips its own trial.');
+
+    // The server would let a kill switch replace a change that this page has not shown yet.
+    const condition = replacement ?? (trial.now && { ifVersion: version });
+    const fields = [{ path: path.trim(), ...(!isRemoval && { value }) }];
+    return configs.patch(layer, fields, { ...said, ...trial, ...condition });
   };
   return (
     <ActionDialog
       title={`Patch ${label(nameLayer(layer))}`}
       verb="Patch"
+      caveat={caveat}
       request={request}
       onDone={(body) => rememberVersion(layer, body)}
       onClose={onClose}
@@ -191,63 +194,115 @@ export function PatchLayer({ layer, onClose }: Omit<WriteProps, 'now'>) {
 }
 
 export function DeleteLayer(props: WriteProps) {
-  const { layer, now, onClose } = props;
+  const { layer, now, isSecret, onClose } = props;
   const [said, noteFields] = useNote();
   const [trial, trialFields] = useTrial();
-  const [condition, conflict] = useCondition(props, 'Delete', now === 'missing');
+  const { condition, conflict, caveat } = useCondition(props, 'Delete', now === 'missing');
   const [purge, setPurge] = useState(false);
-  const options = { ...said, ...condition, purge: purge || undefined };
+  const request = () => {
+    if (trial instanceof Error) return trial;
+    if (condition instanceof Error) return condition;
+    return configs.delete(layer, { ...said, ...condition, ...trial, purge: purge || undefined });
+  };
   return (
     <ActionDialog
       title={`Delete ${label(nameLayer(layer))}`}
       verb="Delete"
       isDangerous
-      request={trial instanceof Error ? trial : configs.delete(layer, { ...options, ...trial })}
+      request={request}
+      caveat={caveat}
       onClose={onClose}
     >
       <p>
-        Readers check the value that is left without this layer, as for any change. Its latest versions stay,
-        unless you purge them or the store is full.
+        Readers check the value that is left without this layer, as for any change.{' '}
+        {isSecret
+          ? 'All versions of a secret are destroyed, so this cannot be rolled back.'
+          : 'Its latest versions stay, unless you purge them or the store is full.'}
       </p>
       {conflict}
       {noteFields}
-      <Checkbox text="Purge its history, which cannot be rolled back" isOn={purge} onChange={setPurge} />
+      {!isSecret && (
+        <Checkbox text="Purge its history, which cannot be rolled back" isOn={purge} onChange={setPurge} />
+      )}
       {trialFields}
     </ActionDialog>
   );
 }
 
-/** Without `version` the server says where a rollback leads, and the request then names what the person has seen. */
-export function RollBack(props: WriteProps & { readonly version?: number }) {
-  const { layer, now, version, onClose } = props;
-  const [said, noteFields] = useNote();
-  // With `force`, the readers are not asked before the person has decided.
-  const plan = useLoaded(
-    (signal) => json(configs.rollback(layer, { version, dryRun: true, force: true, wait: 0 }), signal),
-    [],
+/** The note is typed once, even if the change is promoted meanwhile and so needs the other dialog. */
+type RollBackProps = WriteProps & { readonly note: ReturnType<typeof useNote> };
+
+/** Undoes the latest change as the dialog finds it: by ending it while it is under way, and else with a new version. */
+export function RollBack(props: WriteProps & { readonly target?: number }) {
+  const { change, target } = props;
+  const note = useNote();
+  const [opened] = useState(target === undefined && change && isOpen(change) ? change : undefined);
+  const isLatest = opened !== undefined && change?.id === opened.id;
+
+  if (!opened) return <Restore {...props} note={note} />;
+  if (isLatest && change.state === 'promoted')
+    return <Restore {...afterPromotion(props, change)} note={note} />;
+  return (
+    <Stop {...props} change={isLatest ? change : opened} isOver={!isLatest || !isOpen(change)} note={note} />
   );
+}
+
+/** The page learns of a promotion before it has read the new text, which must not pass for a colleague's further change. */
+function afterPromotion(props: WriteProps, change: ConfigRollout): WriteProps {
+  const { version = 0, before = 0, deleted } = findChangedLayer(change, props.layer) ?? {};
+  return props.version === before ? { ...props, now: 'hidden', version: deleted ? 0 : version } : props;
+}
+
+function Stop(props: RollBackProps & { readonly change: ConfigRollout; readonly isOver: boolean }) {
+  const { layer, change, isOver, onClose } = props;
+  // The end of a change has a reason, but no other author than the login.
+  const [said, , noteField] = props.note;
+  const request = isOver
+    ? new Error('That change has ended meanwhile. Cancel, and look at it again.')
+    : configs.endRollout(layer, 'rolled-back', change.id, { wait: 0, reason: said.note });
+  return (
+    <ActionDialog
+      title={`Roll ${label(nameLayer(layer))} back`}
+      verb="Roll back"
+      request={request}
+      caveat={isOver && <Notice tone="warn">That change is no longer under way.</Notice>}
+      onClose={onClose}
+    >
+      <p>This ends the change that is under way. The readers that try it go back to the promoted value.</p>
+      {!isOver && <ChangeUnderWay layer={layer} change={change} />}
+      {noteField}
+    </ActionDialog>
+  );
+}
+
+/** Without `target` the server says where a rollback leads, and the request then names what the person has seen. */
+function Restore(props: RollBackProps & { readonly target?: number }) {
+  const { layer, now, onClose } = props;
+  const [said, noteFields] = props.note;
+  // With `force`, the readers are not asked before the person has decided.
+  const dryRun = configs.rollback(layer, { version: props.target, dryRun: true, force: true, wait: 0 });
+  const plan = useLoaded((signal) => json(dryRun, signal), []);
   const planned: ConfigRollout['layers'][number] | undefined = plan.data?.layers[0];
-  const target = version ?? planned?.restores;
+  const target = props.target ?? planned?.restores;
   const loadTarget = async (signal: AbortSignal) =>
     target && getText(await loadSource(layer, signal, target));
   const targetText = useLoaded(loadTarget, [target]).data;
   const isDone = targetText !== undefined && getText(now) === targetText;
-  const [condition, conflict] = useCondition(props, 'Roll back', isDone);
-  // No condition holds during a change, and the person is told that this one ends.
-  const endsChange = Boolean(plan.data?.replaces?.length);
-  const ifMatch = !endsChange && 'ifMatch' in condition ? condition.ifMatch : undefined;
+  const { condition, conflict, caveat } = useCondition(props, 'Roll back', isDone);
   const undoesCreation = target === undefined && planned?.deleted === true;
-  const ifVersion = undoesCreation ? planned.before : undefined;
 
-  const request =
-    target === undefined && !undoesCreation
-      ? new Error('There is no version to go back to.')
-      : configs.rollback(layer, { ...said, version: target, ifMatch, ifVersion });
+  const request = () => {
+    if (undoesCreation) return configs.rollback(layer, { ...said, ifVersion: planned.before });
+    if (target === undefined) return new Error(explainNoTarget(plan));
+    if (condition instanceof Error) return condition;
+    return configs.rollback(layer, { ...said, ...condition, version: target });
+  };
   return (
     <ActionDialog
       title={`Roll ${label(nameLayer(layer))} back${target === undefined ? '' : ` to version ${target}`}`}
       verb="Roll back"
       request={request}
+      caveat={caveat}
       onDone={(body) => rememberVersion(layer, body)}
       onClose={onClose}
     >
@@ -257,9 +312,13 @@ export function RollBack(props: WriteProps & { readonly version?: number }) {
         <Notice tone="warn">The last change has created this layer, so this deletes it.</Notice>
       )}
       {planned && target !== undefined && <Comparison layer={layer} from={planned.before ?? 0} to={target} />}
-      {endsChange && <Notice tone="warn">This also ends the change that is under way.</Notice>}
       {conflict}
       {noteFields}
     </ActionDialog>
   );
+}
+
+function explainNoTarget(plan: Resource<ConfigRollout>): string {
+  if (plan.data?.replaces?.length) return 'A change has begun meanwhile. Cancel, and look at it again.';
+  return hasSettled(plan) ? 'There is no version to go back to.' : 'The preview is still loading.';
 }

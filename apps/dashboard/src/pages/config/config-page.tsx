@@ -1,20 +1,29 @@
-import { CONFIG_FORMATS, CONFIG_PREFIX, type ConfigOrigins, type ConfigSummary } from '@muster/contract';
+import {
+  CONFIG_FORMATS,
+  CONFIG_PREFIX,
+  type ConfigOrigins,
+  type ConfigSummary,
+  toConfigLayerKey,
+} from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
+import { toLaneNamespace } from '@muster/services';
 import { useState } from 'preact/hooks';
-import { maySome } from '../../api/permissions.ts';
+import { may, maySome } from '../../api/permissions.ts';
 import { label, visible } from '../../api/raw-names.ts';
-import { useLoaded, usePolled } from '../../api/resource.ts';
-import { json } from '../../api/session.ts';
+import { hasSettled, useLoaded, usePolled } from '../../api/resource.ts';
+import { json, session } from '../../api/session.ts';
 import { Badge } from '../../ui/badge.tsx';
+import { Dotted } from '../../ui/dotted.tsx';
 import { Card, Facts, PageTitle } from '../../ui/layout.tsx';
 import { configHref, href, route, setQuery } from '../../ui/location.ts';
 import { EmptyCard, Loaded } from '../../ui/states.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
 import { ValueCard } from '../../values/value.tsx';
-import { DeleteLayer, EditLayer, PatchLayer, RollBack } from './config-dialogs.tsx';
+import { DeleteLayer, EditLayer, PatchLayer, RollBack, type WriteProps } from './config-dialogs.tsx';
 import { History } from './history.tsx';
 import {
   ifMissing,
+  isOpen,
   isSameLayer,
   type Layer,
   loadSource,
@@ -27,7 +36,7 @@ import {
 import { NamespaceDiff } from './namespace-diff.tsx';
 import { NewLayer } from './new-layer.tsx';
 import { Readers } from './readers.tsx';
-import { RolloutCard } from './rollout.tsx';
+import { RolloutCard, useLatestChange } from './rollout.tsx';
 import { When } from './when.tsx';
 
 const SUMMARY_EVERY_MS = 1000;
@@ -39,7 +48,11 @@ export function ConfigPage({ layer }: { readonly layer: Layer }) {
   const summary = usePolled((signal) => loadSummary(layer.name, signal), [], SUMMARY_EVERY_MS);
   const layers = summary.data?.layers ?? [];
   const own = layers.find((other) => isSameLayer(other, layer));
+  const deleted = summary.data?.deleted ?? [];
+  const isDeleted = deleted.some((other) => isSameLayer(other, layer));
   const isSecret = summary.data?.secret === true;
+  const latest = useLatestChange(layer);
+  const change = latest.data ?? undefined;
 
   // Texts may be large, so they are read again only when a layer has another version.
   const versions = JSON.stringify(layers);
@@ -47,7 +60,11 @@ export function ConfigPage({ layer }: { readonly layer: Layer }) {
   const origins = useLoaded((signal) => json(configs.layers(layer), signal).catch(ifMissing), [], [versions]);
 
   const [dialog, open] = useState<OpenDialog>();
-  const mayChange = mayPublish(layer) && source.data !== undefined;
+  const now = source.data;
+  // The version of a text that may not be read comes from the list, and a write needs it as its condition.
+  const isKnown = now !== undefined && (now !== 'hidden' || summary.data !== undefined) && hasSettled(latest);
+  const live = isKnown && { layer, now, version: findVersion(layer, now, own), isSecret, change };
+  const mayChange = mayPublish(layer) && isKnown;
   const hasFields = origins.data?.values.some(({ path }) => path !== '');
   const offer = (name: OpenDialog, text: string) => (
     <button type="button" onClick={() => open(name)}>
@@ -66,15 +83,15 @@ export function ConfigPage({ layer }: { readonly layer: Layer }) {
             {source.data === 'missing' ? 'Create' : 'Edit'}
           </button>
         )}
-        {mayChange && own && offer('rollback', 'Roll back')}
+        {mayChange && (own || isDeleted || (change && isOpen(change))) && offer('rollback', 'Roll back')}
         {mayChange && hasFields && offer('patch', 'Patch')}
         {mayChange && own && offer('delete', 'Delete')}
       </PageTitle>
       <div class="columns">
         <div class="stack">
-          <RolloutCard layer={layer} />
+          <RolloutCard layer={layer} resource={latest} />
           <Loaded resource={source} what="this configuration">
-            {(found) => <Text layer={layer} source={found} />}
+            {(found) => <Text layer={layer} source={found} isDeleted={isDeleted} />}
           </Loaded>
           <Loaded resource={origins} what="the merged value">
             {(found) => found && <MergedValue origins={found} />}
@@ -83,39 +100,47 @@ export function ConfigPage({ layer }: { readonly layer: Layer }) {
           <Readers layer={layer} />
           <History layer={layer} onRestore={mayChange ? open : undefined} />
         </div>
-        {layers.length > 0 && (
+        {layers.length + deleted.length > 0 && (
           <Card title="Layers" aside={maySome('write', CONFIG_PREFIX) && offer('layer', 'New layer')}>
-            <Facts facts={layers.map((other) => [namePlace(other), <LayerLink key="" layer={other} />])} />
+            <Facts
+              facts={[
+                ...layers.map((other) => [namePlace(other), <LayerLink key="" layer={other} />] as const),
+                ...deleted.map(
+                  (other) =>
+                    [
+                      namePlace(other),
+                      <a key="" href={configHref(other)}>
+                        deleted
+                      </a>,
+                    ] as const,
+                ),
+              ]}
+            />
           </Card>
         )}
       </div>
-      {mayChange && route.value.query.has('edit') && (
-        <EditLayer
-          layer={layer}
-          now={source.data}
-          known={summary.data}
-          onClose={() => setQuery({ edit: undefined })}
-        />
+      {mayChange && live && route.value.query.has('edit') && (
+        <EditLayer {...live} known={summary.data} onClose={() => setQuery({ edit: undefined })} />
       )}
-      {dialog !== undefined && source.data && (
-        <LayerDialog dialog={dialog} layer={layer} now={source.data} onClose={() => open(undefined)} />
+      {dialog !== undefined && live && (
+        <LayerDialog dialog={dialog} {...live} onClose={() => open(undefined)} />
       )}
     </>
   );
 }
 
-type DialogProps = {
-  readonly dialog: OpenDialog;
-  readonly layer: Layer;
-  readonly now: SourceState;
-  readonly onClose: () => void;
-};
+function findVersion(layer: Layer, now: SourceState, listed: { readonly version: number } | undefined) {
+  if (now !== 'hidden') return now === 'missing' ? 0 : now.version;
 
-function LayerDialog({ dialog, ...props }: DialogProps) {
+  const key = toConfigLayerKey(layer.name, toLaneNamespace(layer.ns, layer.lane));
+  return listed?.version ?? (may('read', { key }) ? 0 : undefined);
+}
+
+function LayerDialog({ dialog, ...props }: WriteProps & { readonly dialog: OpenDialog }) {
   if (dialog === 'layer') return <NewLayer name={props.layer.name} onClose={props.onClose} />;
   if (dialog === 'patch') return <PatchLayer {...props} />;
   if (dialog === 'delete') return <DeleteLayer {...props} />;
-  return dialog === 'rollback' ? <RollBack {...props} /> : <RollBack {...props} version={dialog} />;
+  return dialog === 'rollback' ? <RollBack {...props} /> : <RollBack {...props} target={dialog} />;
 }
 
 function LayerLink({ layer }: { readonly layer: ConfigSummary['layers'][number] }) {
@@ -127,8 +152,17 @@ function LayerLink({ layer }: { readonly layer: ConfigSummary['layers'][number] 
   );
 }
 
-function Text({ layer, source }: { readonly layer: Layer; readonly source: SourceState }) {
-  if (source === 'hidden') return <EmptyCard title="You may not read this text" />;
+type TextProps = { readonly layer: Layer; readonly source: SourceState; readonly isDeleted: boolean };
+
+function Text({ layer, source, isDeleted }: TextProps) {
+  if (source === 'missing' && isDeleted)
+    return <EmptyCard title={`The text for ${namePlace(layer)} was deleted`} />;
+  if (source === 'hidden')
+    return (
+      <EmptyCard title="You may not read this text">
+        {!session.value && 'Without logins no web page gets a secret. Read it with musterd ctl config get.'}
+      </EmptyCard>
+    );
   if (source === 'missing') return <EmptyCard title={`There is no text for ${namePlace(layer)}`} />;
 
   const name = [layer.name, ...CONFIG_FORMATS[source.format].extensions.slice(0, 1)].join('.');
@@ -140,19 +174,21 @@ function MergedValue({ origins: { layers, values, more } }: { readonly origins: 
   if (layers.length === 1 && ['text', 'binary'].includes(layers[0]?.format ?? '')) return null;
 
   const columns: readonly Column<ConfigOrigins['values'][number]>[] = [
-    { title: 'Field', class: 'mono', cell: ({ path }) => visible(path) || 'the whole value' },
-    { title: 'Value', class: 'mono', cell: ({ value }) => (value === undefined ? 'hidden' : label(value)) },
+    {
+      title: 'Field',
+      class: 'mono',
+      cell: ({ path }) => <Dotted text={visible(path) || 'the whole value'} />,
+    },
+    {
+      title: 'Value',
+      class: 'mono',
+      cell: ({ value }) => (value === undefined ? 'hidden' : <Dotted text={label(value)} />),
+    },
     { title: 'From', cell: ({ layer }) => namePlace(layers[layer] as Layer) },
   ];
   return (
     <Card title="Merged value">
-      <Table
-        label="Merged value"
-        columns={columns}
-        rows={values}
-        getKey={({ path }) => path}
-        empty="It has no fields"
-      />
+      <Table label="Merged value" columns={columns} rows={values} empty="It has no fields" />
       {more !== undefined && <p class="muted">The list leaves out {more} more.</p>}
     </Card>
   );

@@ -7,12 +7,13 @@ import { usePolled } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';
 import { Pager, pageStart } from '../../store/pager.tsx';
 import { Badge } from '../../ui/badge.tsx';
+import { Checkbox } from '../../ui/dialog.tsx';
 import { PageTitle } from '../../ui/layout.tsx';
-import { configHref, href, namespace, route } from '../../ui/location.ts';
+import { configHref, href, namespace, route, setQuery } from '../../ui/location.ts';
 import { Empty, Loaded } from '../../ui/states.tsx';
 import { type Column, Filter, Table } from '../../ui/table.tsx';
 import { ConfigPage } from './config-page.tsx';
-import { namePlace } from './layer.ts';
+import { nameAuthor, namePlace } from './layer.ts';
 import { NAME_RULE, NewLayer } from './new-layer.tsx';
 import { Counts, StateBadge } from './states.tsx';
 import { When } from './when.tsx';
@@ -34,26 +35,39 @@ export function ConfigsPage() {
   );
 }
 
-const findNewest = ({ layers }: ConfigSummary) =>
-  layers.toSorted((a, b) => (a.at ?? '').localeCompare(b.at ?? '')).at(-1);
+/** The state, the author and the time in a row are those of one change. Only when that is no longer kept, its version stands in. */
+function findLastChange({ rollout, layers }: ConfigSummary) {
+  if (rollout) return { ...rollout, at: rollout.startedAt };
+  return (
+    layers.toSorted((a, b) => (a.at ?? '').localeCompare(b.at ?? '')).at(-1) ?? {
+      at: undefined,
+      by: undefined,
+    }
+  );
+}
 
 const COLUMNS: readonly Column<ConfigSummary>[] = [
   {
     title: 'Name',
-    cell: ({ name, secret, layers: [first] }) => (
+    cell: ({ name, secret, layers: [first], deleted = [] }) => (
       <>
-        <a href={configHref(first ?? { name })}>{label(name)}</a>{' '}
+        <a href={configHref(first ?? deleted[0] ?? { name })}>{label(name)}</a>{' '}
         {secret && <Badge tone="neutral">secret</Badge>}
       </>
     ),
   },
   {
     title: 'Versions',
-    cell: ({ layers }) => (
+    cell: ({ layers, deleted = [] }) => (
       <span class="badges">
         {layers.map((layer) => (
           <a key={namePlace(layer)} href={configHref(layer)}>
             {namePlace(layer)}: {layer.version}
+          </a>
+        ))}
+        {deleted.map((layer) => (
+          <a key={namePlace(layer)} class="muted" href={configHref(layer)}>
+            {namePlace(layer)}: deleted
           </a>
         ))}
       </span>
@@ -65,20 +79,29 @@ const COLUMNS: readonly Column<ConfigSummary>[] = [
     class: 'wide-only',
     cell: ({ rollout }) => rollout && <StateBadge state={rollout.state} />,
   },
-  { title: 'Author', class: 'wide-only', cell: (config) => label(findNewest(config)?.by ?? '') },
-  { title: 'Changed', class: 'wide-only', cell: (config) => <When at={findNewest(config)?.at} /> },
+  { title: 'Author', class: 'wide-only', cell: (config) => nameAuthor(findLastChange(config)) },
+  { title: 'Changed', class: 'wide-only', cell: (config) => <When at={findLastChange(config).at} /> },
 ];
 
 function ListPage() {
   const prefix = route.value.query.get('q') || undefined;
   const after = pageStart();
+  // Whoever searches for a name wants to know what has become of it.
+  const deleted = route.value.query.has('deleted') || prefix !== undefined;
   const load = (signal: AbortSignal) =>
-    json(configs.list({ all: true, prefix, after, limit: PAGE_NAMES }), signal);
-  const list = usePolled(load, [after], undefined, [prefix]);
+    json(configs.list({ all: true, deleted, prefix, after, limit: PAGE_NAMES }), signal);
+  const list = usePolled(load, [after], undefined, [prefix, deleted]);
   const [isNaming, setNaming] = useState(false);
   return (
     <>
       <PageTitle title="Configurations">
+        {prefix === undefined && (
+          <Checkbox
+            text="Also deleted ones"
+            isOn={deleted}
+            onChange={(isOn) => setQuery({ deleted: isOn ? 1 : undefined, start: undefined })}
+          />
+        )}
         <Filter label="Name begins with" />
         {maySome('write', CONFIG_PREFIX) && (
           <button type="button" class="primary" onClick={() => setNaming(true)}>

@@ -5,14 +5,14 @@ import { label, visible } from '../../api/raw-names.ts';
 import { useLoaded, usePolled } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';
 import { Badge } from '../../ui/badge.tsx';
+import { Dotted } from '../../ui/dotted.tsx';
 import { Card } from '../../ui/layout.tsx';
 import { route, setQuery } from '../../ui/location.ts';
 import { Loaded, Notice } from '../../ui/states.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
 import { Differences } from '../../values/value.tsx';
 import { OpenVersion, VersionList } from '../../values/versions.tsx';
-import { getText, ifMissing, type Layer, loadSource } from './layer.ts';
-import { isOpen, nameAuthor } from './rollout.tsx';
+import { getText, ifMissing, isOpen, type Layer, loadSource, nameAuthor } from './layer.ts';
 import { StateBadge } from './states.tsx';
 import { When } from './when.tsx';
 
@@ -20,7 +20,7 @@ const PAGE_VERSIONS = 15;
 const HISTORY_EVERY_MS = 1000;
 
 const HIDDEN_COLUMNS: readonly Column<ConfigDifference>[] = [
-  { title: 'Field', class: 'mono', cell: ({ path }) => visible(path) || 'the whole value' },
+  { title: 'Field', class: 'mono', cell: ({ path }) => <Dotted text={visible(path) || 'the whole value'} /> },
   { title: 'Change', cell: ({ change }) => change },
 ];
 
@@ -78,11 +78,13 @@ function VersionsCard({ versions, ...props }: Props & { readonly versions: reado
 
 function About({ version }: { readonly version: ConfigVersion }) {
   const { state, current, deleted, note, restores, at } = version;
+  const author = nameAuthor(version);
   const remark = note ?? (restores && `as version ${restores}`);
   return (
     <>
       {current && <Badge tone="good">current</Badge>} {state !== 'promoted' && <StateBadge state={state} />}{' '}
-      {deleted && <Badge tone="bad">deleted</Badge>} <span>{nameAuthor(version)}</span>{' '}
+      {deleted && <Badge tone="bad">deleted</Badge>}{' '}
+      <span>{author && state !== 'promoted' ? `written by ${author}` : author}</span>{' '}
       {remark && <span class="muted">{label(remark)}</span>} <When at={at} />
     </>
   );
@@ -154,7 +156,6 @@ export function Comparison({
               label="Changed fields"
               columns={HIDDEN_COLUMNS}
               rows={fields.differences}
-              getKey={({ path }) => path}
               empty="No field differs"
             />
             {fields.more !== undefined && <p class="muted">{fields.more} more fields differ.</p>}

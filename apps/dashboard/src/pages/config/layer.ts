@@ -1,10 +1,18 @@
 /** Reads one layer of a configuration, and says what the user may do with it. */
 import { rawText } from '@muster/base';
-import { type ConfigFormat, type ConfigSummary, DEFAULT_NAMESPACE, toConfigLayerKey } from '@muster/contract';
+import {
+  type ConfigChangedLayer,
+  type ConfigFormat,
+  type ConfigRollout,
+  type ConfigSummary,
+  DEFAULT_NAMESPACE,
+  toConfigLayerKey,
+} from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
 import { toLaneNamespace } from '@muster/services';
 import { getErrorStatus } from '../../api/errors.ts';
 import { may } from '../../api/permissions.ts';
+import { label } from '../../api/raw-names.ts';
 import { call, json } from '../../api/session.ts';
 
 export type Layer = {
@@ -36,6 +44,19 @@ export const getText = (source: SourceState | undefined): string | undefined =>
 
 export const isSameLayer = (a: Layer, b: Layer): boolean => a.ns === b.ns && a.lane === b.lane;
 
+export const isOpen = ({ state }: { readonly state: string }): boolean =>
+  state === 'offered' || state === 'trial';
+
+/** Returns what a change does to this layer. */
+export const findChangedLayer = ({ layers }: ConfigRollout, layer: Layer): ConfigChangedLayer | undefined =>
+  layers.find((other) => other.name === layer.name && isSameLayer(other, layer));
+
+/** Returns `bob`, or `bob for alice` if the login has acted for somebody. */
+export function nameAuthor(author: { readonly by?: string | undefined; readonly for?: string | undefined }) {
+  const names = [author.by, author.for].filter((name) => name !== undefined);
+  return names.length > 0 ? names.map(label).join(' for ') : undefined;
+}
+
 /** Returns `prod`, or `prod, lane alice`. */
 export const namePlace = ({ ns, lane }: Layer): string => (lane === undefined ? ns : `${ns}, lane ${lane}`);
 
@@ -48,9 +69,9 @@ export function nameLayer(layer: Layer): string {
 export const mayPublish = ({ name, ns, lane }: Layer): boolean =>
   may('write', { key: toConfigLayerKey(name, toLaneNamespace(ns, lane)) });
 
-/** Lists the layers that the user may read, in all namespaces. It resolves with `null` if there is none. */
+/** Lists the layers that the user may read, in all namespaces and also the deleted ones. It resolves with `null` if there is none. */
 export async function loadSummary(name: string, signal: AbortSignal): Promise<ConfigSummary | null> {
-  const list = await json(configs.list({ all: true, prefix: name, limit: 1 }), signal);
+  const list = await json(configs.list({ all: true, deleted: true, prefix: name, limit: 1 }), signal);
   return list.configs.find((config) => config.name === name) ?? null;
 }
 

@@ -4,6 +4,7 @@ import { configs } from '@muster/sdk/admin';
 import { label, visible } from '../../api/raw-names.ts';
 import { useLoaded } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';
+import { Dotted } from '../../ui/dotted.tsx';
 import { Card } from '../../ui/layout.tsx';
 import { route, setQuery } from '../../ui/location.ts';
 import { Loaded } from '../../ui/states.tsx';
@@ -58,13 +59,7 @@ function Differences({ layer, layers, from, to }: Props & { readonly from: strin
     <Loaded resource={useLoaded(load, [from, to], [JSON.stringify(layers)])} what="the differences">
       {({ differences, more }) => (
         <>
-          <Table
-            label="Diff"
-            columns={COLUMNS}
-            rows={differences}
-            getKey={({ path }) => path}
-            empty="No field differs"
-          />
+          <Table label="Diff" columns={COLUMNS} rows={differences} empty="No field differs" />
           {more !== undefined && <p class="muted">{more} more fields differ.</p>}
         </>
       )}
@@ -72,13 +67,13 @@ function Differences({ layer, layers, from, to }: Props & { readonly from: strin
   );
 }
 
-function showValue(value: string | undefined, isAbsent: boolean): string {
+function showValue(value: string | undefined, isAbsent: boolean) {
   if (isAbsent) return 'not set';
-  return value === undefined ? 'hidden' : label(value);
+  return value === undefined ? 'hidden' : <Dotted text={label(value)} />;
 }
 
 const COLUMNS: readonly Column<ConfigDifference>[] = [
-  { title: 'Field', class: 'mono', cell: ({ path }) => visible(path) || 'the whole value' },
+  { title: 'Field', class: 'mono', cell: ({ path }) => <Dotted text={visible(path) || 'the whole value'} /> },
   { title: 'From', class: 'mono', cell: ({ before, change }) => showValue(before, change === 'added') },
   { title: 'To', class: 'mono', cell: ({ after, change }) => showValue(after, change === 'removed') },
 ];

@@ -27,21 +27,18 @@ const COLUMNS: readonly Column<ConfigReader>[] = [
       </>
     ),
   },
-  { title: 'Answer', cell: ({ state }) => <StateBadge state={state} /> },
-  { title: 'Reason', class: 'config-reason', cell: ({ reason = '' }) => visible(reason, '\n') },
+  {
+    title: 'Answer',
+    cell: ({ state, reason }) => (
+      <>
+        <StateBadge state={state} /> {reason && <p class="config-reason">{visible(reason, '\n')}</p>}
+      </>
+    ),
+  },
 ];
 
 export function ReaderTable(props: { readonly label: string; readonly readers: readonly ConfigReader[] }) {
-  const rows = props.readers.map((reader, index) => ({ ...reader, index }));
-  return (
-    <Table
-      label={props.label}
-      columns={COLUMNS}
-      rows={rows}
-      getKey={({ index }) => String(index)}
-      empty="No program follows it"
-    />
-  );
+  return <Table label={props.label} columns={COLUMNS} rows={props.readers} empty="No program follows it" />;
 }
 
 export function UnknownServers({ servers = [] }: { readonly servers: readonly string[] | undefined }) {

@@ -6,10 +6,19 @@ import { label, visible } from '../../api/raw-names.ts';
 import { usePolled } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';
 import { ActionDialog } from '../../ui/action.tsx';
+import { ReasonField } from '../../ui/dialog.tsx';
 import { count, duration, number } from '../../ui/format.ts';
 import { Card, Facts } from '../../ui/layout.tsx';
 import { Loaded, Notice } from '../../ui/states.tsx';
-import { ifMissing, isSameLayer, type Layer, mayPublish, nameLayer } from './layer.ts';
+import {
+  findChangedLayer,
+  ifMissing,
+  isOpen,
+  type Layer,
+  mayPublish,
+  nameAuthor,
+  nameLayer,
+} from './layer.ts';
 import { ReaderTable, UnknownServers } from './readers.tsx';
 import { Counts, StateBadge } from './states.tsx';
 import { When } from './when.tsx';
@@ -23,12 +32,15 @@ const ENDINGS = {
 
 type Ending = { readonly state: keyof typeof ENDINGS; readonly id: string };
 
-export const isOpen = ({ state }: { readonly state: string }): boolean =>
-  state === 'offered' || state === 'trial';
+type Resource = ReturnType<typeof useLatestChange>;
 
-export function RolloutCard({ layer }: { readonly layer: Layer }) {
+/** Its data is `null` if the layer has no recent change. */
+export function useLatestChange(layer: Layer) {
   const load = (signal: AbortSignal) => json(configs.rollout(layer), signal).catch(ifMissing);
-  const resource = usePolled(load, [], ROLLOUT_EVERY_MS);
+  return usePolled(load, [], ROLLOUT_EVERY_MS);
+}
+
+export function RolloutCard({ layer, resource }: { readonly layer: Layer; readonly resource: Resource }) {
   const [ending, end] = useState<Ending>();
 
   const offer = (state: Ending['state'], id: string) => (
@@ -62,17 +74,29 @@ export function RolloutCard({ layer }: { readonly layer: Layer }) {
       <Loaded resource={resource} what="the last change">
         {(rollout) => rollout && show(rollout)}
       </Loaded>
-      {ending && (
-        <ActionDialog
-          title={`${ENDINGS[ending.state].verb} the change of ${label(nameLayer(layer))}`}
-          verb={ENDINGS[ending.state].verb}
-          request={configs.endRollout(layer, ending.state, ending.id, { wait: 0 })}
-          onClose={() => end(undefined)}
-        >
-          <p>{ENDINGS[ending.state].effect}</p>
-        </ActionDialog>
-      )}
+      {ending && <EndDialog layer={layer} {...ending} onClose={() => end(undefined)} />}
     </>
+  );
+}
+
+function EndDialog({
+  layer,
+  state,
+  id,
+  onClose,
+}: Ending & { readonly layer: Layer; readonly onClose: () => void }) {
+  const [reason, setReason] = useState('');
+  const { verb, effect } = ENDINGS[state];
+  return (
+    <ActionDialog
+      title={`${verb} the change of ${label(nameLayer(layer))}`}
+      verb={verb}
+      request={configs.endRollout(layer, state, id, { wait: 0, reason })}
+      onClose={onClose}
+    >
+      <p>{effect}</p>
+      <ReasonField value={reason} onText={setReason} />
+    </ActionDialog>
   );
 }
 
@@ -101,7 +125,7 @@ const listFields = (paths: readonly string[] = []) => paths.length > 0 && paths.
 
 function Details({ layer, rollout }: { readonly layer: Layer; readonly rollout: ConfigRollout }) {
   const { layers, by, note, reason, evidence, minCalls, services = [] } = rollout;
-  const own = layers.find((other) => other.name === layer.name && isSameLayer(other, layer));
+  const own = findChangedLayer(rollout, layer);
   const others = layers.length > 1 ? `, together with ${count(layers.length - 1, 'other layer')}` : '';
   const isEverywhere = toRolloutExitStatus(rollout) === 0 && rollout.readers.total > 0 && !rollout.hidden;
 
@@ -130,10 +154,4 @@ function Details({ layer, rollout }: { readonly layer: Layer; readonly rollout: 
       ]}
     />
   );
-}
-
-/** Returns `bob`, or `bob for alice` if the login has acted for somebody. */
-export function nameAuthor(author: { readonly by?: string | undefined; readonly for?: string | undefined }) {
-  const names = [author.by, author.for].filter((name) => name !== undefined);
-  return names.length > 0 ? names.map(label).join(' for ') : undefined;
 }

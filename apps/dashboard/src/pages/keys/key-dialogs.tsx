@@ -13,6 +13,7 @@ import { Field } from '../../ui/dialog.tsx';
 import { createDraft, valueOfDraft } from '../../values/draft.ts';
 import { Editor, requireSucceeded, useSeen } from '../../values/editor.tsx';
 import { nameWriter, rememberOwnWrite } from '../../values/own-write.ts';
+import { describeOwnArea, findOwnArea } from './own-keys.tsx';
 
 type State = Read<KeyEntry | undefined>;
 type Props = {
@@ -163,6 +164,8 @@ export function NewKey({ prefix, onClose }: { readonly prefix: string; readonly 
   const request = (): ApiRequest | Error => {
     const value = valueOfDraft(draft, '');
     if (key === '') return new Error('The key needs a name.');
+    const area = findOwnArea(key);
+    if (area) return new Error(describeOwnArea(area));
     return value instanceof Error ? value : createKey(key, value, ttl);
   };
   return (

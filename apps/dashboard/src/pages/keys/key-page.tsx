@@ -14,6 +14,7 @@ import { EmptyCard, Loaded } from '../../ui/states.tsx';
 import { ValueCard } from '../../values/value.tsx';
 import { HistoryCard } from './history-card.tsx';
 import { DeleteKey, EditKey } from './key-dialogs.tsx';
+import { findOwnArea, OwnKeysNotice } from './own-keys.tsx';
 import { buildTrail } from './trail.ts';
 
 type Open = { readonly dialog: 'edit'; readonly from: KeyEntry | undefined } | { readonly dialog: 'delete' };
@@ -22,7 +23,7 @@ export function KeyPage({ name }: { readonly name: string }) {
   const read = useKeys([keyRange(name)], (signal) => readKey(name, signal), [name]);
   const [open, setOpen] = useState<Open>();
   const now = read.data;
-  const mayWrite = may('write', { key: name });
+  const mayWrite = may('write', { key: name }) && !findOwnArea(name);
   const edit = (from: KeyEntry | undefined) => setOpen({ dialog: 'edit', from });
   const close = () => setOpen(undefined);
   return (
@@ -39,6 +40,7 @@ export function KeyPage({ name }: { readonly name: string }) {
           </button>
         )}
       </PageTitle>
+      <OwnKeysNotice name={name} />
       <Loaded resource={read} what="this key">
         {({ found, epoch }) => (
           <div class={found ? 'columns' : undefined}>

@@ -20,6 +20,7 @@ import { href, route, setQuery } from '../../ui/location.ts';
 import { Empty, Loaded, Notice } from '../../ui/states.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
 import { NewKey } from './key-dialogs.tsx';
+import { findOwnArea, OwnKeysNotice } from './own-keys.tsx';
 import { buildTrail } from './trail.ts';
 import { OPEN_MAX, parseOpen, type Row, readTree } from './tree.ts';
 
@@ -54,12 +55,13 @@ export function TreePage(props: { readonly prefix: string | undefined }) {
         note={prefix !== getFolder(prefix) && 'Keys that begin with this'}
       >
         <Jump key={prefix} prefix={prefix} />
-        {maySome('write', prefix) && (
+        {maySome('write', prefix) && !findOwnArea(prefix) && (
           <button type="button" class="primary" onClick={() => setCreating(true)}>
             New key
           </button>
         )}
       </PageTitle>
+      <OwnKeysNotice name={prefix} />
       {!may('read', { prefix }) && maySome('read', prefix) && <Readable ranges={ranges} />}
       <Loaded resource={tree} what="these keys">
         {({ found: { rows, next } }) => (

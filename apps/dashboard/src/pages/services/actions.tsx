@@ -1,16 +1,18 @@
 /** What an operator can do to an instance. */
-import type { Instance, InstancePatch, ServiceSummary } from '@muster/contract';
+import type { Instance, InstancePatch } from '@muster/contract';
 import { deregisterInstance, overrideInstance } from '@muster/sdk/admin';
 import { isServing, servicesPrefix, toLaneNamespace } from '@muster/services';
 import { signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
 import type { GuardedRequest } from '../../api/guard.ts';
 import { may } from '../../api/permissions.ts';
+import type { Resource } from '../../api/resource.ts';
 import { ActionDialog } from '../../ui/action.tsx';
-import { Field } from '../../ui/dialog.tsx';
+import { Field, ReasonField } from '../../ui/dialog.tsx';
 import { namespace } from '../../ui/location.ts';
 import { Notice } from '../../ui/states.tsx';
-import { countCallable } from './condition.ts';
+import { nameInLane } from './condition.ts';
+import { forecastCalls } from './forecast.ts';
 import {
   findNewRegistration,
   findStatusChange,
@@ -18,6 +20,8 @@ import {
   guardInstance,
   nameInstance,
 } from './guards.ts';
+import { beginOwnDrain } from './own-drains.ts';
+import type { Routing } from './routing.ts';
 
 type Action = 'Drain' | 'Resume' | 'Maintenance' | 'Weight' | 'Remove';
 
@@ -44,16 +48,6 @@ export const mayChange = (service: string): boolean =>
 export const mayChangeInstance = ({ service, id, lane }: Instance): boolean =>
   may('write', { prefix: servicesPrefix(toLaneNamespace(namespace.value, lane), service) + id });
 
-export const ReasonField = (props: { readonly value: string; readonly onText: (text: string) => void }) => (
-  <Field
-    label="Reason, for your colleagues"
-    name="reason"
-    placeholder="optional"
-    maxLength={500}
-    {...props}
-  />
-);
-
 function listActions({ malformed, override }: Instance): readonly Action[] {
   if (malformed) return ['Remove'];
   const status = override?.status;
@@ -79,7 +73,7 @@ export function ActionButtons({ instance, inRow }: ActionButtonsProps) {
           <button
             key={index === 0 ? 'first' : action}
             type="button"
-            aria-label={inRow ? `${action} ${instance.id}` : undefined}
+            aria-label={inRow ? `${action} ${nameInLane(instance)}` : undefined}
             onClick={() => (pending.value = { action, instance })}
           >
             {action}
@@ -89,33 +83,51 @@ export function ActionButtons({ instance, inRow }: ActionButtonsProps) {
   );
 }
 
-export function PendingAction({ service }: { readonly service: ServiceSummary }) {
-  useEffect(() => close, []);
-  return pending.value ? <InstanceDialog {...pending.value} service={service} /> : null;
-}
-
-type InstanceDialogProps = {
-  readonly action: Action;
-  readonly instance: Instance;
-  readonly service: ServiceSummary;
+type ServiceProps = {
+  /** The service's instances outside lanes. */
+  readonly instances: readonly Instance[];
+  readonly routing: Resource<Routing>;
 };
 
-function InstanceDialog({ action, instance, service }: InstanceDialogProps) {
+export function PendingAction(props: ServiceProps) {
+  useEffect(() => close, []);
+  return pending.value ? <InstanceDialog {...pending.value} {...props} /> : null;
+}
+
+type InstanceDialogProps = ServiceProps & { readonly action: Action; readonly instance: Instance };
+
+/** Says what becomes of the service's calls when the instance gets none, if that deserves a warning. */
+function warnOfLoss(instance: Instance, { instances, routing }: ServiceProps): string | undefined {
+  if (instance.lane || !isServing(instance)) return undefined;
+
+  const rules = routing.data ?? { routes: [] };
+  const { before, left, remote, overflow } = forecastCalls(rules, instances, new Set([instance.id]));
+  if (overflow) return overflow;
+  if (left > 0)
+    return routing.data
+      ? undefined
+      : 'The traffic rules are not known, so the calls may go to a version that was rolled back.';
+  if (remote === 0) return `This is the last instance of ${instance.service} that can be called.`;
+  if (before === 0) return undefined;
+  return `This is the last local instance of ${instance.service} that can be called. Its calls will go to another cluster.`;
+}
+
+function InstanceDialog({ action, instance, ...service }: InstanceDialogProps) {
   const [weight, setWeight] = useState(String(instance.weight));
   const [reason, setReason] = useState('');
   const status = instance.override?.status;
-  const callable = countCallable(service);
-  const isLast =
-    (instance.cluster ? callable : service.serving) === 1 &&
-    isServing(instance) &&
-    (action !== 'Weight' || weight === '0');
+  const endsCalls = action === 'Weight' ? weight.trim() !== '' && Number(weight) === 0 : action !== 'Resume';
+  const warning = endsCalls && warnOfLoss(instance, service);
+  const name = nameInLane(instance);
   const verb = { Weight: 'Set the weight', Maintenance: 'Begin maintenance' }[action as string] ?? action;
   return (
     <ActionDialog
-      title={verb === action ? `${action} ${instance.id}` : `${verb} of ${instance.id}`}
+      title={verb === action ? `${action} ${name}` : `${verb} of ${name}`}
       verb={verb}
       isDangerous={action === 'Remove'}
       request={buildRequest(action, instance, weight.trim(), reason)}
+      caveat={warning && <Notice tone="warn">{warning}</Notice>}
+      onDone={(body) => action === 'Drain' && beginOwnDrain()(body)}
       onClose={close}
     >
       <p>
@@ -146,12 +158,6 @@ function InstanceDialog({ action, instance, service }: InstanceDialogProps) {
         />
       )}
       {action !== 'Remove' && <ReasonField value={reason} onText={setReason} />}
-      {isLast && action !== 'Resume' && (
-        <Notice tone="warn">
-          This is the last {callable > 1 && 'local '}instance of {instance.service} that can be called.
-          {callable > 1 && ' Its calls will go to another cluster.'}
-        </Notice>
-      )}
     </ActionDialog>
   );
 }

@@ -1,23 +1,29 @@
 /** Drains or resumes all instances that a search has found, such as those of a version, a zone or a host. */
-import type { Instance, ServiceSummary } from '@muster/contract';
-import { listEvents, overrideInstance } from '@muster/sdk/admin';
+import type { Instance } from '@muster/contract';
+import { getRules, listEvents, listInstances, overrideInstance } from '@muster/sdk/admin';
 import { compileSearch } from '@muster/services';
 import { useEffect, useState } from 'preact/hooks';
+import { getErrorMessage } from '../../api/errors.ts';
 import type { GuardedRequest } from '../../api/guard.ts';
+import { mapInParallel } from '../../api/parallel.ts';
+import { hasSettled, useLoaded } from '../../api/resource.ts';
 import { json, userName } from '../../api/session.ts';
 import { ActionDialog } from '../../ui/action.tsx';
 import { Badge } from '../../ui/badge.tsx';
-import { Checkbox } from '../../ui/dialog.tsx';
+import { Checkbox, ReasonField } from '../../ui/dialog.tsx';
 import { count, duration, listSome, number } from '../../ui/format.ts';
 import { namespace } from '../../ui/location.ts';
 import { Notice } from '../../ui/states.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
-import { mayChangeInstance, ReasonField } from './actions.tsx';
-import { summarizeService } from './condition.ts';
+import { mayChangeInstance } from './actions.tsx';
+import { nameInLane } from './condition.ts';
 import { chooseOwnDrain, type Drain, groupDrains } from './drains.ts';
+import { type Forecast, forecastCalls } from './forecast.ts';
 import { type FindChange, findStatusChange, guardInstance, nameInstance } from './guards.ts';
+import { beginOwnDrain, listOwnDrains } from './own-drains.ts';
 
 const EVENTS_READ = 1000;
+const OVERFLOWS_SHOWN = 3;
 
 type Verb = 'Drain' | 'Resume';
 
@@ -25,7 +31,6 @@ type BulkProps = {
   /** The words by which the instances were found. */
   readonly search: string;
   readonly instances: readonly Instance[];
-  readonly services: readonly ServiceSummary[];
 };
 
 type DialogProps = BulkProps & { readonly onClose: () => void };
@@ -59,7 +64,7 @@ export function BulkActions(props: BulkProps) {
 }
 
 function buildRequests(
-  { instances, search }: Omit<BulkProps, 'services'>,
+  { instances, search }: BulkProps,
   status: 'draining' | null,
   reason: string,
 ): GuardedRequest[] {
@@ -73,16 +78,7 @@ function buildRequests(
   }));
 }
 
-const nameInLane = ({ id, lane }: Instance) => (lane ? `${id} in the lane ${lane}` : id);
-
-type Preview = {
-  readonly name: string;
-  readonly chosen: number;
-  readonly left: number;
-  readonly before: number;
-  /** The serving instances that are left in other clusters, which `left` and `before` do not count. */
-  readonly remote: number;
-};
+type Preview = Forecast & { readonly name: string; readonly chosen: number };
 
 const COLUMNS: readonly Column<Preview>[] = [
   { title: 'Service', cell: ({ name }) => name },
@@ -90,9 +86,9 @@ const COLUMNS: readonly Column<Preview>[] = [
   {
     title: 'Left to call',
     class: 'number',
-    cell: ({ left, before, remote }) => {
+    cell: ({ left, before, remote, overflow }) => {
       if (left > 0) return `${number(left)} of ${number(before)}`;
-      return remote > 0 ? (
+      return remote > 0 && !overflow ? (
         <Badge tone="warn">only {number(remote)} remote</Badge>
       ) : (
         <Badge tone="bad">none</Badge>
@@ -101,33 +97,46 @@ const COLUMNS: readonly Column<Preview>[] = [
   },
 ];
 
+async function loadPreview(
+  service: string,
+  chosen: readonly Instance[],
+  signal: AbortSignal,
+): Promise<Preview> {
+  const name = { ns: namespace.value, service };
+  const [rules, { instances }] = await Promise.all([
+    json(getRules(name), signal),
+    json(listInstances(name), signal),
+  ]);
+  const leaving = new Set(chosen.map(({ id }) => id));
+  return { name: service, chosen: chosen.length, ...forecastCalls(rules, instances, leaving) };
+}
+
 function DrainDialog(props: DialogProps) {
-  const { instances, services, onClose } = props;
+  const { instances, onClose } = props;
   const [reason, setReason] = useState('');
-  const summaries = new Map(services.map((summary) => [summary.name, summary]));
+  const [remember] = useState(beginOwnDrain);
   const { inLanes = [], ordinary = [] } = Object.groupBy(instances, ({ lane }) =>
     lane ? 'inLanes' : 'ordinary',
   );
-  const rows = [...Map.groupBy(ordinary, ({ service }) => service)]
-    .map(([name, own]) => {
-      const { serving: before = 0, remote } = summaries.get(name) ?? {};
-      const lost = summarizeService(name, own);
-      return {
-        name,
-        chosen: own.length,
-        before,
-        left: before - lost.serving,
-        remote: (remote?.serving ?? 0) - (lost.remote?.serving ?? 0),
-      };
-    })
-    .sort((a, b) => a.left - b.left || a.remote - b.remote);
-  const emptied = rows.filter(({ left, remote }) => left <= 0 && remote <= 0);
+  const byService = [...Map.groupBy(ordinary, ({ service }) => service)];
+  const previews = useLoaded(
+    (signal) => mapInParallel(byService, ([service, chosen]) => loadPreview(service, chosen, signal)),
+    [],
+  );
+  if (!hasSettled(previews)) return <span class="muted">Loading the preview…</span>;
+
+  const rows = (previews.data ?? []).toSorted(
+    (a, b) => Number(!a.overflow) - Number(!b.overflow) || a.left - b.left || a.remote - b.remote,
+  );
+  const overflows = rows.flatMap(({ overflow }) => overflow ?? []);
+  const emptied = rows.filter(({ left, remote, overflow }) => left === 0 && remote === 0 && !overflow);
   return (
     <ActionDialog
       title={`Drain ${count(instances.length, 'instance')}`}
       verb="Drain"
-      isDangerous={emptied.length > 0}
+      isDangerous={emptied.length + overflows.length > 0}
       request={buildRequests(props, 'draining', reason)}
+      onDone={remember}
       onClose={onClose}
     >
       <p>
@@ -140,6 +149,16 @@ function DrainDialog(props: DialogProps) {
         </div>
       )}
       {inLanes.length > 0 && <p>This includes {listSome(inLanes.map(nameInLane))}.</p>}
+      {!previews.data && (
+        <Notice tone="warn">It is not known what would be left. {getErrorMessage(previews.error)}</Notice>
+      )}
+      {overflows.length > 0 && (
+        <Notice tone="warn">
+          {overflows.slice(0, OVERFLOWS_SHOWN).join(' ')}
+          {overflows.length > OVERFLOWS_SHOWN &&
+            ` The like holds for ${count(overflows.length - OVERFLOWS_SHOWN, 'more service')}.`}
+        </Notice>
+      )}
       {emptied.length > 0 && (
         <Notice tone="warn">
           No instance of {emptied.length === 1 ? emptied[0]?.name : count(emptied.length, 'service')} would be
@@ -160,7 +179,7 @@ function ResumeDialog({ instances, search, onClose }: DialogProps) {
   useEffect(() => {
     // Without the events, the reasons still tell the drains apart.
     const reading = json(listEvents(query)).catch(() => ({ events: [] }));
-    void reading.then(({ events }) => setDrains(groupDrains(instances, events)));
+    void reading.then(({ events }) => setDrains(groupDrains(instances, events, listOwnDrains())));
   }, []);
   if (!drains) return null;
 
@@ -195,8 +214,8 @@ function ResumeDialog({ instances, search, onClose }: DialogProps) {
   );
 }
 
-function DrainSummary({ instances, event, reason }: Drain) {
-  const author = event?.user ?? (event?.address && `somebody at ${event.address}`);
+function DrainSummary({ instances, event, reason, isOwn }: Drain) {
+  const author = event?.user ?? (isOwn ? 'you' : event?.address && `somebody at ${event.address}`);
   return (
     <>
       <strong>{listSome(instances.map(nameInLane).sort())}</strong>, drained

@@ -80,3 +80,5 @@ export function countBy(
 /** The instance's address in its shortest form. */
 export const formatAddress = ({ url, address }: Instance): string =>
   url?.replace(/^http:\/\/|\/$/g, '') ?? address ?? '';
+
+export const nameInLane = ({ id, lane }: Instance): string => (lane ? `${id} in the lane ${lane}` : id);

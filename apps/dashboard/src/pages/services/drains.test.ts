@@ -18,11 +18,16 @@ test("drains differ by author, reason and time, and the user's latest is chosen"
     const time = new Date(1000 * second).toISOString();
     return { type: 'override', revision: second, service: 's', instance, user, time, to: 'status=draining' };
   });
-  const drains = groupDrains(instances, events);
+  const drains = groupDrains(instances, events, []);
   assert.deepEqual(
     drains.map((drain) => drain.instances.map(({ id }) => id).join()),
     ['bobs', 'a,b', 'disk', 'earlier', 'forgotten'],
   );
   assert.equal(chooseOwnDrain(drains, 'ann'), drains[1]);
   assert.equal(chooseOwnDrain(drains, 'cy'), undefined);
+
+  const anonymous = events.map(({ user: _, ...event }) => event);
+  assert.equal(chooseOwnDrain(groupDrains(instances, anonymous, []), undefined), undefined);
+  const remembered = groupDrains(instances, anonymous, [{ timeMs: 98_000, revisions: [98, 99] }]);
+  assert.deepEqual(chooseOwnDrain(remembered, undefined)?.instances, instances.slice(1, 3));
 });

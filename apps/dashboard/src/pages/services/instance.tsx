@@ -2,6 +2,7 @@ import { type HealthCheck, INSTANCE_FIELD_NAMES, type Instance } from '@muster/c
 import { isServing, servicesPrefix } from '@muster/services';
 import { keyHref } from '../../store/links.ts';
 import { Badge } from '../../ui/badge.tsx';
+import { Dotted } from '../../ui/dotted.tsx';
 import { number } from '../../ui/format.ts';
 import { Card, Facts, PageTitle } from '../../ui/layout.tsx';
 import { namespace } from '../../ui/location.ts';
@@ -12,6 +13,7 @@ import { countCallable, explainHealth, summarizeService } from './condition.ts';
 import { useEvents, useEvidence, useInstances } from './data.ts';
 import { InstanceBadges, RecentEvents, trailTo } from './parts.tsx';
 import { RECENT_EVENTS } from './recent-events.ts';
+import { useRouting } from './routing.ts';
 
 const HEALTH_TONES = { passing: 'good', warning: 'warn', critical: 'bad', unknown: 'neutral' } as const;
 /** The page presents these fields in ways of their own. Every other field of a registration is shown as plain text. */
@@ -24,6 +26,7 @@ export function InstancePage({ service, id }: { readonly service: string; readon
   const instance = resource.data?.find((candidate) => candidate.id === id);
   const events = useEvents({ ns: namespace.value, service, instance: id, limit: RECENT_EVENTS.shown });
   const find = useEvidence(namespace.value, service);
+  const routing = useRouting(namespace.value, service);
   const summary = summarizeService(service, resource.data ?? []);
   return (
     <>
@@ -56,7 +59,7 @@ export function InstancePage({ service, id }: { readonly service: string; readon
           </div>
         )}
       </Loaded>
-      <PendingAction service={summary} />
+      <PendingAction instances={resource.data ?? []} routing={routing} />
     </>
   );
 }
@@ -94,7 +97,12 @@ function Details({ instance }: { readonly instance: Instance }) {
       <Card title="Registration">
         <Facts
           facts={[
-            ['Address', <code key="address">{instance.url ?? instance.address ?? 'none'}</code>],
+            [
+              'Address',
+              <code key="address">
+                <Dotted text={instance.url ?? instance.address ?? 'none'} />
+              </code>,
+            ],
             ['Imported from', instance.origin],
             ...PLAIN_FIELDS.map(
               (name) =>
@@ -109,7 +117,9 @@ function Details({ instance }: { readonly instance: Instance }) {
             [
               'Key',
               <a key="key" href={keyHref(key)}>
-                <code>{key}</code>
+                <code>
+                  <Dotted text={key} />
+                </code>
               </a>,
             ],
           ]}

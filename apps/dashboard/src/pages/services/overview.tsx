@@ -67,7 +67,9 @@ function Versions({ service: { versions = {}, traffic } }: { readonly service: A
           {name}
         </span>
       ))}
-      {names.length > VERSIONS_SHOWN && '…'}
+      {names.length > VERSIONS_SHOWN && (
+        <span class="muted">and {number(names.length - VERSIONS_SHOWN)} more</span>
+      )}
     </span>
   );
 }

@@ -4,6 +4,7 @@ import { DEFAULT_NAMESPACE, type Instance, type RegistryEvent } from '@muster/co
 import { classifyInstance, type Evidence } from '@muster/services';
 import type { Resource } from '../../api/resource.ts';
 import { Badge } from '../../ui/badge.tsx';
+import { Dotted } from '../../ui/dotted.tsx';
 import { EventList } from '../../ui/event-list.tsx';
 import { number } from '../../ui/format.ts';
 import { Card } from '../../ui/layout.tsx';
@@ -13,6 +14,12 @@ import { formatAddress, listFindings } from './condition.ts';
 import { selectRecentEvents } from './recent-events.ts';
 import type { AssessedService } from './trouble.ts';
 
+export const Address = ({ instance }: { readonly instance: Instance }) => (
+  <span class="mono">
+    <Dotted text={formatAddress(instance)} />
+  </span>
+);
+
 /** An instance in a lane has no page, and is listed on that of its service. */
 export function InstanceName({ instance }: { readonly instance: Instance }) {
   const { service, id, lane } = instance;
@@ -20,7 +27,9 @@ export function InstanceName({ instance }: { readonly instance: Instance }) {
     <>
       <a href={href(lane ? ['services', service] : ['services', service, id])}>{id}</a>
       {lane && <span class="detail">in the lane {lane}</span>}
-      <span class="detail mono">{formatAddress(instance)}</span>
+      <span class="detail">
+        <Address instance={instance} />
+      </span>
     </>
   );
 }

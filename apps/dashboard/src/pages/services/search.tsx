@@ -5,6 +5,7 @@ import { listLanes } from '@muster/sdk/admin';
 import { compileSearch, toSearchWord } from '@muster/services';
 import { pause, usePolled } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';
+import { Dotted } from '../../ui/dotted.tsx';
 import { number } from '../../ui/format.ts';
 import { Card } from '../../ui/layout.tsx';
 import { href, hrefWith, namespace } from '../../ui/location.ts';
@@ -24,7 +25,13 @@ const linkColumn = (title: string, read: (instance: Instance) => string | undefi
   class: 'wide-only label',
   cell: (instance) => {
     const value = read(instance);
-    return value && <a href={hrefWith({ q: toSearchWord(title.toLowerCase(), value) })}>{value}</a>;
+    return (
+      value && (
+        <a href={hrefWith({ q: toSearchWord(title.toLowerCase(), value) })}>
+          <Dotted text={value} />
+        </a>
+      )
+    );
   },
 });
 
@@ -41,7 +48,7 @@ const listColumns = (find: ReturnType<typeof useEvidence>): Column<Instance>[] =
   linkColumn('Host', (instance) => hostAndPort(instance)?.host),
 ];
 
-export function FoundInstances({ search, services, instances: all }: Services & { readonly search: string }) {
+export function FoundInstances({ search, instances: all }: Services & { readonly search: string }) {
   const query = { ns: namespace.value, q: search };
   const load = async (signal: AbortSignal): Promise<Omit<InstancesAtUrls, 'revision'>> => {
     await pause(TYPING_MS, signal);
@@ -53,10 +60,7 @@ export function FoundInstances({ search, services, instances: all }: Services & 
   const found = usePolled(load, [query.ns, search], SEARCH_EVERY_MS, [all]);
   const { instances = [], more } = found.data ?? {};
   return (
-    <Card
-      title="Instances"
-      aside={!more && <BulkActions search={search} instances={instances} services={services} />}
-    >
+    <Card title="Instances" aside={!more && <BulkActions search={search} instances={instances} />}>
       <Loaded resource={found} what="the instances of all services">
         {() => (
           <>

@@ -1,7 +1,9 @@
-import { hostAndPort, type Instance, type ServiceSummary } from '@muster/contract';
+import { hostAndPort, type Instance } from '@muster/contract';
 import { compileSearch, toSearchWord } from '@muster/services';
 import { useMemo } from 'preact/hooks';
-import { number } from '../../ui/format.ts';
+import { hasSettled } from '../../api/resource.ts';
+import { Dotted } from '../../ui/dotted.tsx';
+import { count, number } from '../../ui/format.ts';
 import { Card, Facts, PageTitle } from '../../ui/layout.tsx';
 import { href, hrefWith, namespace, route } from '../../ui/location.ts';
 import { Loaded, Notice } from '../../ui/states.tsx';
@@ -18,11 +20,13 @@ import {
   summarizeService,
 } from './condition.ts';
 import { useAssessed, useCalls, useEvents, useEvidence, useInstances } from './data.ts';
-import { Lanes } from './lanes.tsx';
+import { Lanes, useLanes } from './lanes.tsx';
 import { StaleOrigins } from './origins.tsx';
 import { InstanceBadges, InstanceName, RecentEvents, ServiceBadges, trailTo } from './parts.tsx';
 import { ProxyLink } from './proxy-link.tsx';
+import { useRouting } from './routing.ts';
 import { Diagnosis, listTrafficColumns, Operations, TrafficCharts, TrafficGaps } from './traffic.tsx';
+import { UnknownService } from './unknown-service.tsx';
 import { Versions } from './versions.tsx';
 
 /** Each of these asks all members for their callers. The page of an instance always shows its drain. */
@@ -60,10 +64,21 @@ const ACTION: Column<Instance> = {
 export function ServicePage({ service }: { readonly service: string }) {
   const resource = useInstances(namespace.value, service);
   const counted = useMemo(() => resource.data && summarizeService(service, resource.data), [resource.data]);
-  const calls = useCalls(namespace.value, service).data;
-  const { services, traffic } = useAssessed(namespace.value, counted ? [counted] : [], calls, service);
+  const calls = useCalls(namespace.value, service);
+  const { services, traffic } = useAssessed(namespace.value, counted ? [counted] : [], calls.data, service);
   const events = useEvents({ ns: namespace.value, service });
-  const summary = counted && services.find(({ name }) => name === service);
+  const routing = useRouting(namespace.value, service);
+  const lanes = useLanes(namespace.value, service);
+  const assessed = counted && services.find(({ name }) => name === service);
+  // Without an instance, a service is unavailable only if it has had one or is missed.
+  const hasTraces = Boolean(
+    resource.data?.length ||
+      calls.data?.calls.length ||
+      assessed?.traffic ||
+      events.data?.some(({ instance }) => instance),
+  );
+  const isUnknown = !hasTraces && !lanes?.instances.length && [calls, events].every(hasSettled);
+  const summary = hasTraces ? assessed : undefined;
   const serving = summary?.serving ?? 0;
   const origins = useMemo(() => countBy(resource.data ?? [], ({ origin }) => origin), [resource.data]);
   const note = summary && (
@@ -83,6 +98,7 @@ export function ServicePage({ service }: { readonly service: string }) {
       <Loaded resource={resource} what={`the service ${service}`}>
         {(instances) => (
           <>
+            {isUnknown && <UnknownService service={service} />}
             {summary &&
               (['unavailable', 'on fallback', 'reachable'].includes(summary.state) ||
                 summary.crash ||
@@ -98,18 +114,21 @@ export function ServicePage({ service }: { readonly service: string }) {
             <TrafficCharts service={service} events={events.data ?? []} />
             <div class="columns">
               <div class="stack">
-                {newestDrains(instances).map((instance) => (
-                  <DrainProgress
-                    key={instance.id}
-                    instance={instance}
-                    serving={counted ? countCallable(counted) : 0}
-                  />
-                ))}
-                <Versions service={service} instances={instances} />
+                {listDrains(instances)
+                  .slice(0, DRAINS_SHOWN)
+                  .map((instance) => (
+                    <DrainProgress
+                      key={instance.id}
+                      instance={instance}
+                      serving={counted ? countCallable(counted) : 0}
+                    />
+                  ))}
+                <OtherDrains drains={listDrains(instances).slice(DRAINS_SHOWN)} />
+                <Versions service={service} instances={instances} routing={routing} />
                 {instances.length > 0 && <Spread instances={instances} />}
-                {summary && <Instances summary={summary} instances={instances} />}
+                <Instances service={service} instances={instances} inLanes={lanes?.instances ?? []} />
                 <Operations service={service} />
-                <Lanes service={service} />
+                {lanes && <Lanes {...lanes} />}
               </div>
               <div class="stack">
                 <RecentEvents resource={events} service={service} />
@@ -119,33 +138,49 @@ export function ServicePage({ service }: { readonly service: string }) {
           </>
         )}
       </Loaded>
-      {counted && <PendingAction service={counted} />}
+      {resource.data && <PendingAction instances={resource.data} routing={routing} />}
     </>
   );
 }
 
-/** The drains that operators have begun. An instance that shuts down waits for its callers by itself. */
-function newestDrains(instances: readonly Instance[]): Instance[] {
+/** The drains that operators have begun, the newest first. An instance that shuts down waits for its callers by itself. */
+function listDrains(instances: readonly Instance[]): Instance[] {
   const drained = instances.filter(({ override }) => override?.status === 'draining');
-  return drained.sort((a, b) => b.modRevision - a.modRevision).slice(0, DRAINS_SHOWN);
+  return drained.sort((a, b) => b.modRevision - a.modRevision);
 }
 
-type InstancesProps = { readonly summary: ServiceSummary; readonly instances: readonly Instance[] };
+function OtherDrains({ drains }: { readonly drains: readonly Instance[] }) {
+  if (drains.length === 0) return null;
+  return (
+    <p class="muted">
+      The progress of {count(drains.length, 'earlier drain')} is on the page of each instance.
+    </p>
+  );
+}
 
-function Instances({ summary, instances }: InstancesProps) {
+type InstancesProps = {
+  readonly service: string;
+  readonly instances: readonly Instance[];
+  /** They have a card of their own, but a drain of what the filter finds includes them. */
+  readonly inLanes: readonly Instance[];
+};
+
+function Instances({ service, instances, inLanes }: InstancesProps) {
   const search = route.value.query.get('q')?.trim() ?? '';
-  const find = useEvidence(namespace.value, summary.name);
+  const find = useEvidence(namespace.value, service);
   const matching = useMemo(() => instances.filter(compileSearch(search)), [instances, search]);
   const rows = useMemo(() => sortedInstances(matching, find), [matching, find]);
   const findTraffic = (instance: Instance) => find(instance).traffic;
   const columns = [
     ...listColumns(find),
     ...(instances.some(findTraffic) ? listTrafficColumns(findTraffic) : []),
-    ...(mayChange(summary.name) ? [ACTION] : []),
+    ...(mayChange(service) ? [ACTION] : []),
   ];
   const controls = (
     <>
-      {search && <BulkActions search={search} instances={rows} services={[summary]} />}
+      {search && (
+        <BulkActions search={search} instances={[...rows, ...inLanes.filter(compileSearch(search))]} />
+      )}
       <Filter label="Filter the instances" />
     </>
   );
@@ -173,9 +208,9 @@ function Spread({ instances }: { readonly instances: readonly Instance[] }) {
     if (counts.length === 0) return <span class="muted">none given</span>;
     return (
       <span class="badges">
-        {counts.slice(0, VALUES_SHOWN).map(([value, count]) => (
+        {counts.slice(0, VALUES_SHOWN).map(([value, times]) => (
           <a key={value} class="chip" href={hrefWith({ q: toSearchWord(field, value) })}>
-            {value} <span class="muted">× {number(count)}</span>
+            <Dotted text={value} /> <span class="muted">× {number(times)}</span>
           </a>
         ))}
         {counts.length > VALUES_SHOWN && `and ${number(counts.length - VALUES_SHOWN)} more`}

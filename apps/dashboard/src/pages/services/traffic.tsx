@@ -172,9 +172,11 @@ export function TrafficCharts({ service, events }: TrafficChartsProps) {
   const { times, lines } = data && !error ? sampleTraffic(data) : { times: [], lines: [] };
   if (lines.length === 0) return null;
   const isTcp = data?.rows.some(isPlainTcp);
+  const versions = data?.rows.filter(({ points }) => points?.length).length ?? 0;
+  const drawn = versions > lines.length ? `, for ${lines.length} of ${versions}` : '';
   const marks = events.map((event) => {
-    const { subject, predicate, tone } = wordEvent(event);
-    const text = `${subject} ${predicate}${event.user ? ` by ${event.user}` : ''}`;
+    const { subject, predicate, tone, byline = 'by' } = wordEvent(event);
+    const text = `${subject} ${predicate}${event.user ? ` ${byline} ${event.user}` : ''}`;
     return { time: Date.parse(event.time) / 1000, text, tone };
   });
   const draw = (read: (sample: Sample) => number | null) => ({
@@ -187,7 +189,7 @@ export function TrafficCharts({ service, events }: TrafficChartsProps) {
       <Chart
         {...draw(({ calls, seconds }) => calls / seconds)}
         title={isTcp ? 'Connections' : 'Calls'}
-        about="per second, by version"
+        about={`per second, by version${drawn}`}
         format={rounded}
         steps={FRACTIONS}
       />

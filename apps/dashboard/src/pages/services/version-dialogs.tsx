@@ -5,14 +5,14 @@ import { patchRollout, putRules, startRollout } from '@muster/sdk/admin';
 import { clearShares, describeRoutes, setVersionShare } from '@muster/services';
 import { useState } from 'preact/hooks';
 import { ActionDialog } from '../../ui/action.tsx';
-import { Checkbox, Field } from '../../ui/dialog.tsx';
+import { Checkbox, Field, ReasonField } from '../../ui/dialog.tsx';
 import { listSome, percent } from '../../ui/format.ts';
 import { namespace } from '../../ui/location.ts';
 import { Notice } from '../../ui/states.tsx';
-import { ReasonField } from './actions.tsx';
 import { countBy } from './condition.ts';
 import { findRolloutChange, findRulesChange, guardRouting } from './guards.ts';
-import { computeVersionShares, type Routing } from './routing.ts';
+import type { Routing } from './routing.ts';
+import { computeVersionShares, isRolledBack } from './shares.ts';
 
 /** `seen` is what the operator saw when the dialog opened. */
 export type Change = {
@@ -35,8 +35,20 @@ export function ChangeDialog(props: DialogProps) {
   return <ShareDialog {...props} />;
 }
 
+function RolledBack({ version, routing }: { readonly version: string; readonly routing: Routing }) {
+  if (!isRolledBack(routing, version)) return null;
+
+  const { rollout } = routing;
+  const reason = rollout?.state === 'rolled-back' && rollout.version === version && rollout.reason;
+  return (
+    <Notice tone="warn">
+      Version {version} was rolled back, and would get calls again. {reason && <q>{reason}</q>}
+    </Notice>
+  );
+}
+
 /** Returns the version to roll out, or why there is none yet, and the fields that ask for it. */
-function useNewVersion(instances: readonly Instance[], suggested: string) {
+function useNewVersion(instances: readonly Instance[], { version: suggested, seen }: Change) {
   const known = countBy(instances, ({ version }) => version).map(([name]) => name);
   const isOnly = (name: string) => instances.every(({ version }) => version === name);
   const [typed, setTyped] = useState(isOnly(suggested) ? '' : suggested);
@@ -59,6 +71,7 @@ function useNewVersion(instances: readonly Instance[], suggested: string) {
           <option key={name} value={name} />
         ))}
       </datalist>
+      <RolledBack version={version} routing={seen} />
       {isUnknown && (
         <Notice tone="warn">
           <p>
@@ -82,7 +95,7 @@ function useNewVersion(instances: readonly Instance[], suggested: string) {
 }
 
 function StartDialog({ service, instances, change, onClose }: DialogProps) {
-  const [version, versionFields] = useNewVersion(instances, change.version);
+  const [version, versionFields] = useNewVersion(instances, change);
   const [steps, setSteps] = useState('5, 25, 50');
   const [every, setEvery] = useState('1m');
   const [deadline, setDeadline] = useState('10m');
@@ -144,7 +157,7 @@ function ShareDialog({ service, instances, change, onClose }: DialogProps) {
   const actual = computeVersionShares(next, instances).get(version) ?? 0;
   const request = ofRollout
     ? patchRollout(name, { ...(state ? { state } : { share }), ...(reason && { reason }) })
-    : putRules(name, { ...next, ...(affinity && { affinity }) });
+    : putRules(name, { ...next, ...(affinity && { affinity }) }, { reason: reason || undefined });
   const guard = guardRouting(service, change.seen, ofRollout ? findRolloutChange : findRulesChange);
   return (
     <ActionDialog
@@ -164,15 +177,18 @@ function ShareDialog({ service, instances, change, onClose }: DialogProps) {
           With the instances that are serving now, {version} gets {percent(actual)} of the calls.
         </Notice>
       )}
-      {ofRollout && <ReasonField value={reason} onText={setReason} />}
+      {share > 0 && <RolledBack version={version} routing={change.seen} />}
+      <ReasonField value={reason} onText={setReason} />
     </ActionDialog>
   );
 }
 
 function ClearDialog({ service, change, onClose }: DialogProps) {
+  const [reason, setReason] = useState('');
   const { routes, affinity } = change.seen;
   const next = clearShares(routes);
-  const request = putRules({ ns: namespace.value, service }, { ...next, ...(affinity && { affinity }) });
+  const rules = { ...next, ...(affinity && { affinity }) };
+  const request = putRules({ ns: namespace.value, service }, rules, { reason: reason || undefined });
   return (
     <ActionDialog
       title={`Clear the shares of ${service}`}
@@ -186,6 +202,7 @@ function ClearDialog({ service, change, onClose }: DialogProps) {
         {next.routes.length > 0 && ` The rules of ${service} become:`}
       </p>
       {next.routes.length > 0 && <Routes routes={next.routes} />}
+      <ReasonField value={reason} onText={setReason} />
     </ActionDialog>
   );
 }

@@ -12,6 +12,7 @@ import {
 import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { may } from '../../api/permissions.ts';
+import type { Resource } from '../../api/resource.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { duration, milliseconds, number, percent, rounded } from '../../ui/format.ts';
 import { Card, Facts } from '../../ui/layout.tsx';
@@ -19,11 +20,11 @@ import { namespace } from '../../ui/location.ts';
 import { Loaded } from '../../ui/states.tsx';
 import { Table } from '../../ui/table.tsx';
 import { useTraffic } from './data.ts';
-import { computeVersionShares, type Routing, useRouting, weighInstances } from './routing.ts';
+import type { Routing } from './routing.ts';
+import { computeVersionShares, isRolledBack, weighInstances } from './shares.ts';
 import { showErrors } from './traffic.tsx';
 import { type Change, ChangeDialog } from './version-dialogs.tsx';
 
-const VERSIONS_COMPARED = 3;
 const TONES = { running: 'warn', promoted: 'good', 'rolled-back': 'bad' } as const;
 
 type VersionsProps = { readonly service: string; readonly instances: readonly Instance[] };
@@ -34,8 +35,10 @@ function mayChangeRules(service: string): boolean {
 }
 
 /** With one version and no rules, it only offers a rollout. Remote instances count only while they get calls. */
-export function Versions(props: VersionsProps) {
-  const resource = useRouting(namespace.value, props.service);
+export function Versions({
+  routing: resource,
+  ...props
+}: VersionsProps & { readonly routing: Resource<Routing> }) {
   const instances = useMemo(() => {
     const called = weighInstances(resource.data ?? { routes: [] }, props.instances);
     return props.instances.filter((instance) => !instance.cluster || called.has(instance));
@@ -62,21 +65,38 @@ function chooseVersion({ routes, canary }: Routing, versions: readonly string[],
   return candidates.find((name) => name && versions.includes(name)) ?? '';
 }
 
+/** Proposes the version of a new rollout, if one is waiting for calls. That is never one which was rolled back. */
+function proposeVersion(
+  routing: Routing,
+  versions: readonly string[],
+  shares: ReadonlyMap<string, number>,
+  chosen?: string,
+): string {
+  const eligible = versions.filter((name) => !isRolledBack(routing, name));
+  const version =
+    [chosen, routing.canary, eligible.at(-1)].find((name) => name && eligible.includes(name)) ?? '';
+  const hasAllCalls = shares.size === 1 && shares.has(version);
+  return hasAllCalls ? '' : version;
+}
+
 function VersionsCard(props: CardProps) {
   const { service, instances, routes, affinity, canary, rollout } = props;
   // The slider and a rollout divide the calls that stay in this cluster.
   const local = useMemo(() => preferLocal(instances), [instances]);
   const versions = props.versions.filter((name) => local.some(({ version = '' }) => version === name));
   const [chosen, choose] = useState<string>();
-  const [draft, setDraft] = useState<number>();
+  const [draft, setDraft] = useState<{ readonly version: string; readonly share: number }>();
   const [change, setChange] = useState<Change>();
   const shares = useMemo(() => computeVersionShares({ routes, canary }, local), [routes, canary, local]);
   const running = rollout?.state === 'running' ? rollout : undefined;
   const version = running?.version ?? chooseVersion(props, versions, chosen);
   const present = running?.share ?? Math.round(100 * (shares.get(version) ?? 0));
-  const share = draft ?? present;
+  const share = draft?.version === version ? draft.share : present;
   const mayChange = mayChangeRules(service);
-  const open = (action: Change['action']) => setChange({ action, version, share, seen: props });
+  const open = (action: Change['action']) => {
+    const named = action === 'Start' ? proposeVersion(props, versions, shares, chosen) : version;
+    setChange({ action, version: named, share, seen: props });
+  };
   const offer = (action: Change['action'], label: string = action) => (
     <button type="button" onClick={() => open(action)}>
       {label}
@@ -113,7 +133,7 @@ function VersionsCard(props: CardProps) {
             type="range"
             aria-label={`Share of ${version}`}
             value={share}
-            onInput={(event) => setDraft(event.currentTarget.valueAsNumber)}
+            onInput={(event) => setDraft({ version, share: event.currentTarget.valueAsNumber })}
           />
           <strong>{share} %</strong>
           <button
@@ -166,7 +186,7 @@ function Comparison(props: ComparisonProps) {
   );
 }
 
-/** `version` is the last column, after the others with the largest shares. */
+/** `version` is the last column, after the others by their shares. A version that has lost its instances stays while it has recent calls. */
 function ComparisonTable({ service, instances, versions, version, routes, canary }: ComparisonProps) {
   const traffic = useTraffic(namespace.value, 'version', service).data?.rows ?? [];
   const total = traffic.reduce((sum, { calls }) => sum + calls, 0);
@@ -175,8 +195,11 @@ function ComparisonTable({ service, instances, versions, version, routes, canary
     [routes, canary, instances],
   );
   const getShare = (name: string) => shares.get(name) ?? 0;
-  const others = versions.filter((name) => name !== version).sort((a, b) => getShare(b) - getShare(a));
-  const sides = [...others.slice(0, VERSIONS_COMPARED - 1), version].map((name) => {
+  const called = traffic.flatMap((row) => (row.calls > 0 && row.version) || []);
+  const others = [...new Set([...versions, ...called])]
+    .filter((name) => name !== version)
+    .sort((a, b) => getShare(b) - getShare(a));
+  const sides = [...others, version].map((name) => {
     const own = instances.filter(({ version = '' }) => version === name);
     const row = traffic.find((counts) => counts.version === name && counts.calls > 0);
     const cells: Record<string, ComponentChildren> = {
