@@ -37,6 +37,16 @@ jobs:
         with:
           distribution: temurin
           java-version: 25
+      - name: Let Debian's Maven fetch the current one
+        env:
+          MAVEN: 3.10.3
+        run: |
+          apt-get update && apt-get install -y --no-install-recommends maven
+          cd /opt
+          mvn --batch-mode --quiet org.apache.maven.plugins:maven-dependency-plugin:2.8:copy \
+            "-Dartifact=org.apache.maven:apache-maven:$MAVEN:tar.gz:bin" -DoutputDirectory=.
+          tar -xzf "apache-maven-$MAVEN-bin.tar.gz"
+          echo "/opt/apache-maven-$MAVEN/bin" >> "$GITHUB_PATH"
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

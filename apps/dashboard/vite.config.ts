@@ -18,7 +18,7 @@ function sdk(): Plugin {
         configFile: false,
         logLevel: 'warn',
         build: {
-          target: 'es2023',
+          target: 'es2025',
           write: false,
           modulePreload: { polyfill: false },
           rolldownOptions: { input: SDK, preserveEntrySignatures: 'strict' },
@@ -56,7 +56,7 @@ export default defineConfig({
   base: './',
   plugins: [sdk(), apiViewer()],
   build: {
-    target: 'es2023',
+    target: 'es2025',
     outDir: 'dist',
     emptyOutDir: true,
     assetsInlineLimit: 0,

@@ -1,4 +1,4 @@
-/** The guide's recipes for esbuild 0.28.2 (`__require` in its ESM output) and pm2 7.0.4 (`KILL_TIMEOUT` in its constants.js). */
+/** The guide's recipes for esbuild 0.28.2 (`__require` in its ESM output) and pm2 7.1.5 (`KILL_TIMEOUT` in its constants.js). */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -64,7 +64,7 @@ before(async () => {
   await install(cwd, [
     'axios@1.23.0',
     'express@5.3.0',
-    'fastify@5.12.10',
+    'fastify@5.12.13',
     'hono@5',
     '@hono/node-server@2',
     'ws@8.23.4',

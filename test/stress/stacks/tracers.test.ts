@@ -24,7 +24,7 @@ import { countAnswers } from '../../support/routing.ts';
 const PACKAGES = [
   '@grpc/grpc-js@1.14.7',
   '@sentry/node@11.27.0',
-  'deno@2.9.6',
+  'deno@2.9.11',
   'elastic-apm-node@4.18.0',
   'newrelic@14.5.1',
 ];
