@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { groupBy, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
 import type { RequestOp } from '@muster/kv';
 import { OWN, type Server, startAlone, toId } from './servers.ts';
 
@@ -14,7 +14,7 @@ async function open(release: string) {
     .trimEnd()
     .split('\n')
     .map((line): Row => JSON.parse(line));
-  const byRevision = groupBy(rows, ([revision]) => revision);
+  const byRevision = Map.groupBy(rows, ([revision]) => revision);
 
   const server = await startAlone(async (cluster, api) => {
     for (let revision = 2; revision <= Math.max(...byRevision.keys()); revision++) {

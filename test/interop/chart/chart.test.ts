@@ -235,7 +235,7 @@ describe('the chart', { skip: !HELM }, () => {
   it('makes a new Job when the access file or its pod changes', () => {
     const names = ['logLevel=info', 'logLevel=warn', 'access.users.ann.role=admin', 'image.tag=next'].map(
       (set) =>
-        rendered('access.prune=true,auth.peer.existingSecret=a', set).resources.find(
+        rendered('access.replaceAll=true,auth.peer.existingSecret=a', set).resources.find(
           ({ kind }) => kind === 'Job',
         )?.metadata.name,
     );

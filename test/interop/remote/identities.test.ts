@@ -99,7 +99,7 @@ test("a gateway logs in again when etcd's tokens end, follows revoked roles, and
   t.after(() => etcd.stop());
   await addUsers(etcd.url, 'READ', 'public/');
   const apply = (services: object) =>
-    applyAccess(etcd.url, { services }, `--user=root:${PASSWORD}`, '--prune');
+    applyAccess(etcd.url, { services }, `--user=root:${PASSWORD}`, '--replace-all');
   await apply({ orders: { calls: ['payments'] } });
   const tls = [
     `--cert-file=${own.cert}`,

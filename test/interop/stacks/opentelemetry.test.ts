@@ -202,7 +202,7 @@ for (const run of ['instrumented', 'bare']) {
         await using orders = await muster.services.discover('orders');
         const { id, url = '' } = orders.instances[0] ?? {};
         const { call, values } = callOf(way, 'plain');
-        assert.deepEqual([call.name, call.kind, call.status.code], ['GET orders', CLIENT, 0]);
+        assert.deepEqual([call.name, call.kind, call.status.code ?? 0], ['GET orders', CLIENT, 0]);
         assert.deepEqual(values, {
           'http.request.method': 'GET',
           'url.full': 'http://orders.muster/today',

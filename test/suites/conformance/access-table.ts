@@ -153,7 +153,7 @@ async function createLogins({ server, issuer, issue, ask }: Setup): Promise<Logi
     users: Object.fromEntries(grants.slice(1)),
     issuers: [{ url: issuer.url, audience: AUDIENCE, rules }],
   };
-  await applyAccess(server.store, file, '--user=root:pw', '--prune');
+  await applyAccess(server.store, file, '--user=root:pw', '--replace-all');
   const tls = server.tls as ClientTls;
   // A gateway learns of a new file when a token needs its rules.
   const owner = await issuer.sign({ sub: 'owner' });

@@ -60,7 +60,7 @@ export function testGrants(getSetup: () => Setup): void {
   const apply = (file: object, rules: object[]) => {
     const { server, issuer } = getSetup();
     const issuers = [{ url: issuer.url, audience: AUDIENCE, rules }];
-    return applyAccess(server.store, { ...file, issuers }, '--user=root:pw', '--prune');
+    return applyAccess(server.store, { ...file, issuers }, '--user=root:pw', '--replace-all');
   };
 
   test('only a declared caller counts for rollouts and drains, under the name of its login', async (t) => {

@@ -19,7 +19,7 @@ export function testTokenLifetimes(getSetup: () => Setup): void {
       const rules = names.map((value) => ({ claim: 'sub', value, role: 'viewer' }));
       const users = Object.fromEntries(names.map((name) => [name, { role: 'viewer' }]));
       const issuers = [{ url: issuer.url, audience: AUDIENCE, rules }];
-      return applyAccess(server.store, { users, issuers }, '--user=root:pw', '--prune');
+      return applyAccess(server.store, { users, issuers }, '--user=root:pw', '--replace-all');
     };
     const mint = async (login: ClientTls | string) => {
       const { status, text, body } = await ask(login, [

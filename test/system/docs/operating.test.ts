@@ -166,7 +166,11 @@ async function removeAnn(): Promise<void> {
   await run('admin', 'MUSTER_ENDPOINTS=https://10.0.0.11:2379 musterd ctl snapshot save ann.db', '...');
   await run('admin', 'musterd cert issue ann && cp -r muster-cluster/clients/ann leaked', '...');
   await run('admin', 'ssh 10.0.0.11 sudo tee /var/backups/muster/latest.db <ann.db >/dev/null');
-  await run('admin', "musterd cert revoke ann && echo '{}' | musterd ctl access apply - --prune", '...');
+  await run(
+    'admin',
+    "musterd cert revoke ann && echo '{}' | musterd ctl access apply - --replace-all",
+    '...',
+  );
 }
 
 async function checkRevoked(): Promise<void> {

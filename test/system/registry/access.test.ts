@@ -112,7 +112,7 @@ for (const page of ['operating/access.md', 'reference/access.md'])
     assert.notEqual(applied, before);
     assert.doesNotMatch((await applyAccess(url, file, ROOT)).stdout, /created|, changed|removed/);
     assert.equal(await readRevision(), applied);
-    await applyAccess(url, {}, ROOT, '--prune');
+    await applyAccess(url, {}, ROOT, '--replace-all');
   });
 
 test('an invalid file gets all its problems with their places, and writes nothing', async () => {
@@ -163,7 +163,7 @@ test('an invalid file gets all its problems with their places, and writes nothin
   ])
     assert.ok(stderr.includes(problem), `${problem}\n${stderr}`);
   for (const text of ['', '[', '- a'])
-    assert.equal((await runAccessApply(url, text, ROOT, '--prune')).status, 3);
+    assert.equal((await runAccessApply(url, text, ROOT, '--replace-all')).status, 3);
   assert.equal(await readRevision(), before);
 });
 
@@ -206,12 +206,15 @@ test('a line is applied exactly, and what is left out is removed, though nothing
 
   const before = await readRevision();
   for (const wrong of [{}, { users: { eve: { role: 'viewer' } } }]) {
-    const refused = await runAccessApply(url, wrong, ROOT);
-    assert.match(`${refused.status} ${refused.stderr}`, /^[1-9].*nothing was written.*\(legacy\).*--prune/s);
+    const refused = await runAccessApply(url, wrong, ROOT, '--prune');
+    assert.match(
+      `${refused.status} ${refused.stderr}`,
+      /^[1-9].*nothing was written.*\(legacy\).*--replace-all/s,
+    );
   }
   assert.equal(await readRevision(), before);
   for (const _ of ['first run', 'second run']) {
-    const kept = await runAccessApply(url, {}, ROOT, '--prune');
+    const kept = await runAccessApply(url, {}, ROOT, '--replace-all');
     assert.match(`${kept.status} ${kept.stderr}`, /^1 .*legacy stays a user, with the role own/s);
   }
   const { users } = await askAuth('user/list');
@@ -220,7 +223,7 @@ test('a line is applied exactly, and what is left out is removed, though nothing
   assert.equal(await readCode('a'), 'PERMISSION_DENIED');
 
   await asRoot(url, 'auth/user/delete', { name: 'legacy' });
-  await applyAccess(url, {}, ROOT, '--prune');
+  await applyAccess(url, {}, ROOT, '--replace-all');
   assert.ok(!(await askAuth('role/list')).roles?.includes('service:legacy'));
 });
 
@@ -241,15 +244,20 @@ test('it fails until a removed user has lost the role that was given by hand', a
 
   await asRoot(url, 'auth/user/revoke', { name: 'cid', role: 'extra' });
   assert.match((await applyAccess(url, file, ROOT)).stdout, /^user, cid, removed, -user cid$/m);
-  await applyAccess(url, {}, ROOT, '--prune');
+  await applyAccess(url, {}, ROOT, '--replace-all');
 });
 
 test('root is not reported as removed, because it stays', async () => {
-  await applyAccess(url, { users: { root: { role: 'admin' }, ann: { role: 'viewer' } } }, ROOT, '--prune');
+  await applyAccess(
+    url,
+    { users: { root: { role: 'admin' }, ann: { role: 'viewer' } } },
+    ROOT,
+    '--replace-all',
+  );
   const { stdout, stderr } = await applyAccess(url, { users: { ann: { role: 'viewer' } } }, ROOT);
   assert.doesNotMatch(stdout, /root, removed/);
   assert.match(stderr, /root stays, because no file can remove it/);
-  await applyAccess(url, {}, ROOT, '--prune');
+  await applyAccess(url, {}, ROOT, '--replace-all');
 });
 
 test("a service cannot have an administrator's name", async () => {

@@ -72,7 +72,7 @@ async function musterd(line: string): Promise<string> {
 
 function applyAccess(changes: typeof services) {
   writeFileSync(join(cwd, 'access.yaml'), JSON.stringify({ services: Object.assign(services, changes) }));
-  return musterd('ctl access apply access.yaml --prune');
+  return musterd('ctl access apply access.yaml --replace-all');
 }
 
 /** Resolves with the URL of a server that answers with `body`. It confirms to be the instance `SERVICE/ID`, so that callers would keep it. */

@@ -262,7 +262,7 @@ access:
     jwksUrl: https://kubernetes.default.svc/openid/v1/jwks
     audience: muster
   # Applies these values even if they keep none of the services, users and issuers that were applied before.
-  prune: false
+  replaceAll: false
 
 # Not Bitnami's. Serves the console and the HTTP API outside the cluster.
 ingress:

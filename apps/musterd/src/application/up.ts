@@ -1,6 +1,6 @@
 /** `musterd up`: runs the services of `muster.yaml`, each as `musterd run` would. */
 import { resolve } from 'node:path';
-import { deferred, nearest } from '@muster/base';
+import { nearest } from '@muster/base';
 import { bool, createFieldFlags, Failure, LANE_FIELD, resolveLane, string } from '@muster/cli/command-line';
 import { PROXY_PORT } from '@muster/proxy/port';
 import { findRegistry } from '@muster/sdk/project';
@@ -102,7 +102,7 @@ export async function up(options: UpOptions): Promise<void> {
   const origins = [...readFileOrigins(source), ...(options.origins ?? [])];
   const application = new Application(source, keys, output, origins);
   const publisher = new ConfigPublisher(source, specs, application, output.say);
-  const outcome = deferred<Outcome>();
+  const outcome = Promise.withResolvers<Outcome>();
   listenToSignals(application, output.say, outcome.resolve);
 
   const { registry, proxy } = await openRegistryAndProxy(

@@ -1,5 +1,4 @@
 /** Finds the higher layers that keep the fields of a change from running readers. It checks no permissions. */
-import { groupBy } from '@muster/base';
 import { type ConfigHiding, unless } from '@muster/contract';
 import { readHistory } from '../store/history.ts';
 import { type LayerId, listLayers, type Selection, toLayerId, toLayerKey } from '../store/layer-id.ts';
@@ -71,7 +70,7 @@ async function listHiding(
   const listStack = (reader: Reader): LayerId[] => listLayers(reader).filter(exists);
 
   const found: { readonly field: HiddenField; readonly readers: readonly Reader[] }[] = [];
-  for (const alike of groupBy(readers, (reader) => listStack(reader).map(toLayerKey).join()).values()) {
+  for (const alike of Map.groupBy(readers, (reader) => listStack(reader).map(toLayerKey).join()).values()) {
     // An elected server that lacks the key of a secret must not hold up the changes beneath it.
     const fields = await unless(
       'NOT_CAPABLE',
@@ -80,7 +79,7 @@ async function listHiding(
     for (const field of fields ?? []) found.push({ field, readers: alike });
   }
 
-  const byLayer = [...groupBy(found, ({ field }) => toLayerKey(field.by)).values()];
+  const byLayer = [...Map.groupBy(found, ({ field }) => toLayerKey(field.by)).values()];
   const hidings = byLayer.map((rows) => {
     const groups = [...new Set(rows.map((row) => row.readers))];
     return describeHiding(

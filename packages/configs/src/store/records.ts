@@ -1,5 +1,5 @@
 /** What is stored under `/muster-configs/`. docs/reference/configuration.md describes the format. */
-import { groupBy, isObject, orElse, toSpan, utf8, utf8Text } from '@muster/base';
+import { isObject, orElse, toSpan, utf8, utf8Text } from '@muster/base';
 import {
   CONFIG_RECORDS_PREFIX,
   CONFIG_STORE_PREFIX,
@@ -193,7 +193,7 @@ export function endVersions(
   { layers }: Proposal,
   { state, reason, affected = [], sequence }: Outcome,
 ): Version[] {
-  const byName = groupBy(affected, ({ name }) => name);
+  const byName = Map.groupBy(affected, ({ name }) => name);
   return layers.map(renameState).map((version) => ({
     ...version,
     ...(!version.state && { state, reason }),

@@ -1,5 +1,5 @@
 /** The texts of versions. They never change, and are loaded when somebody needs them. */
-import { type Deferred, deferred, SizedCache, toSpan } from '@muster/base';
+import { SizedCache, toSpan } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { KeyValue, RequestOp } from '@muster/kv';
 import type { SecretKeys } from '@muster/registry';
@@ -20,7 +20,7 @@ const BATCH = { texts: 100, bytes: 2 * 1024 * 1024 };
 /** An entry of a cache takes about this much besides its texts. */
 export const ENTRY_CHARS = 200;
 
-type Load = { readonly version: Version; readonly loaded: Deferred<Text> };
+type Load = { readonly version: Version; readonly loaded: PromiseWithResolvers<Text> };
 
 export const measureText = ({ source, json }: Text): number =>
   Buffer.byteLength(source) + (json === source ? 0 : Buffer.byteLength(json));
@@ -43,7 +43,7 @@ export class Texts {
     const known = this.#cache.get(textId) ?? this.#loads.get(textId)?.loaded.promise;
     if (known) return known;
 
-    const loaded = deferred<Text>();
+    const loaded = Promise.withResolvers<Text>();
     this.#loads.set(textId, { version, loaded });
     if (this.#loads.size === 1) queueMicrotask(() => void this.#readWaiting());
     return loaded.promise;

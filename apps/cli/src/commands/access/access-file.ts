@@ -122,7 +122,7 @@ export function readAccessFile(path: string): AccessFile {
 export function parseAccessFile(text: string, file: string, folder: string): AccessFile {
   const reader = new Reader(folder);
   const root = parseYamlFile(text, file);
-  // An empty file would prune everything.
+  // An empty file would remove everything.
   if (!isMap(root))
     throw refuseFile(file, ['expected a map such as services: { orders: { calls: [payments] } }']);
 

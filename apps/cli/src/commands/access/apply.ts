@@ -28,7 +28,7 @@ export const applyAccess: Run<typeof ACCESS_FLAGS> = async (call) => {
   const client = await call.connect();
   const plan = planAccess(file, await readState(client, call.signal));
   await refuseLockout(call, plan);
-  if (!call.flags.prune) refuseReplacement(plan, name);
+  if (!call.flags['replace-all']) refuseReplacement(plan, name);
   for (const [done, write] of call.flags['dry-run'] ? [] : plan.writes.entries()) {
     await write(client.api, client.options(call.signal)).catch((error) => {
       throw new Failure(
@@ -92,7 +92,7 @@ function refuseReplacement({ steps }: Plan, file: string): void {
   if (former.length === 0 || keepsAny) return;
   const names = former.map(({ name }) => name).join(', ');
   throw new Failure(
-    `nothing was written, because ${file} would remove all that the former file has declared (${names}): if it is the right file, add --prune`,
+    `nothing was written, because ${file} would remove all that the former file has declared (${names}): if it is the right file, add --replace-all`,
   );
 }
 

@@ -12,7 +12,7 @@ export { examineBackup, refuseRevival } from './checks.ts';
 /** An installed cluster has these users before any access file is applied. */
 const FOUNDERS = [ROOT, 'admin'];
 
-/** Does what `access apply --prune` does. Resolves with a warning about the users who remain although the file does not list them. */
+/** Does what `access apply --replace-all` does. Resolves with a warning about the users who remain although the file does not list them. */
 export async function applyAccessOffline(machine: StateMachine, file: AccessFile): Promise<string[]> {
   const writer = createWriter(machine);
   for (const write of planAccess(file, readState(machine)).writes) await write(writer, {});

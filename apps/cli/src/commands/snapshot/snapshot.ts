@@ -111,7 +111,7 @@ export const SNAPSHOT_VERBS = [
     usage: 'FILE',
     flags: {
       'access-file': filePath(
-        'An access file, which is applied with --prune before the data is written. All members need the same one',
+        'An access file, which is applied with --replace-all before the data is written. All members need the same one',
       ),
       'bump-revision': {
         ...int(

@@ -70,7 +70,7 @@
 {{- if $rules -}}
 {{- $_ := set $file "issuers" (append $file.issuers (merge (dict "ca" "kubernetes-ca.pem" "rules" $rules) $access.kubernetes)) -}}
 {{- end -}}
-{{- if or $file.services $file.users $file.issuers $access.prune }}{{ toYaml $file }}{{ end -}}
+{{- if or $file.services $file.users $file.issuers $access.replaceAll }}{{ toYaml $file }}{{ end -}}
 {{- end -}}
 
 {{/* Values that do not go together. */}}

@@ -15,7 +15,7 @@ spec:
       {{- include "muster.container" . | nindent 6 }}
       command: [musterd]
       # It waits for the members, because Kubernetes pauses ever longer between restarts.
-      args: [ctl, access, apply, /etc/muster/access/access.yaml, --dial-timeout=2m, --command-timeout=2m{{ if .Values.access.prune }}, --prune{{ end }}]
+      args: [ctl, access, apply, /etc/muster/access/access.yaml, --dial-timeout=2m, --command-timeout=2m{{ if .Values.access.replaceAll }}, --replace-all{{ end }}]
       env:
         {{- include "muster.ctlEnv" . | nindent 8 }}
         - name: MUSTER_USER

@@ -212,7 +212,7 @@ const RESTORE = defineCommand({
     token: string('A new word, such as restore-1. All hosts need the same word and the same file.'),
     hosts: string('The members, with commas between them. The default is those in /etc/etcd.env.'),
     'access-file': string(
-      'An access file, which is applied with --prune before the member starts. All hosts need the same one.',
+      'An access file, which is applied with --replace-all before the member starts. All hosts need the same one.',
     ),
     'keep-users': bool("Accepts the backup's users and permissions, also those that were removed since."),
     'discard-newer': bool("Replaces the member's data even if that is newer than the backup."),
