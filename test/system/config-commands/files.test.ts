@@ -105,6 +105,7 @@ describe('ctl config', { concurrency: 2 }, () => {
     const list = await ctl.config('list', '--all');
     assert.match(list, /^shop, default, 2, yaml, /m);
     assert.doesNotMatch(list, /, prod, /);
+    assert.match(await ctl.config('list', '--all', '--deleted'), /^shop, prod, \d+, \(deleted\)/m);
   });
 
   test('names the file, the line and the encoding of what is wrong, and writes nothing', async () => {
