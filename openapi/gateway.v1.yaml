@@ -2629,6 +2629,32 @@ paths:
         "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
+  /v1/secrets-keys:
+    get:
+      operationId: getSecretsKeys
+      tags: [cluster]
+      summary: Compare the servers' keys with those that the stored secrets need
+      description: |
+        The responding server asks all members and gateways for the ids of the keys in their `--secrets-key-file`. An id tells
+        nothing about its key. The client needs the permission to read `config/`.
+      parameters:
+        - $ref: "#/components/parameters/timeout"
+      responses:
+        "200":
+          description: The keys
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/SecretsKeys" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
   /v1/status:
     get:
       operationId: getStatus
@@ -5169,6 +5195,33 @@ components:
         leader: { oneOf: [{ $ref: "#/components/schemas/MemberId" }, { type: "null" }] }
         term: { type: integer }
         revision: { type: integer }
+    SecretsKeys:
+      type: object
+      required: [servers, stored]
+      properties:
+        inUse: { type: string, description: The id of the key that encrypts new secrets. It is absent until a key has been needed. }
+        servers:
+          type: array
+          items:
+            type: object
+            required: [server]
+            properties:
+              server: { type: string, description: The name of a member or a gateway. }
+              keys:
+                type: array
+                items: { type: string }
+                description: The ids of its keys, the oldest first. They are absent if it has not told them.
+              problem: { type: string, description: "Why it has no keys, or has not told them." }
+        stored:
+          type: array
+          description: The stored secrets, by their keys.
+          items:
+            type: object
+            required: [count, names]
+            properties:
+              key: { type: string, description: The id of the key. It is absent for secrets that are not encrypted yet. }
+              count: { type: integer, description: The number of these layers and checks. }
+              names: { type: array, items: { type: string }, description: The first ten of them. }
     ClusterStatus:
       type: object
       required: [ageMs, readLatencyMs, alarms, members]

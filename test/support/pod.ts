@@ -8,6 +8,7 @@ import { CertificateAuthority } from './certificates.ts';
 import { Child } from './child.ts';
 import { freePorts } from './ports.ts';
 import { MUSTERD } from './programs.ts';
+import { getSecretsKeyFile } from './secrets-key.ts';
 import { until } from './until.ts';
 
 const RESTART_MS = 200;
@@ -84,6 +85,7 @@ export async function podsOf(
 
 /** Writes the secrets that the comment at the top of the manifest asks for. */
 function writeSecrets(folder: string): void {
+  cpSync(getSecretsKeyFile(), join(folder, 'secrets-key/keys'));
   for (const port of ['client', 'peer']) {
     const authority = new CertificateAuthority(`${port} authority`);
     const { cert, key } = authority.issue({ name: port });

@@ -14,6 +14,8 @@ x-member: &member
   depends_on:
     peer-tls:
       condition: service_completed_successfully
+    secrets-key:
+      condition: service_completed_successfully
 
 x-environment: &environment
   ETCD_LISTEN_CLIENT_URLS: http://0.0.0.0:2379
@@ -28,6 +30,7 @@ x-environment: &environment
   ETCD_PEER_SKIP_CLIENT_SAN_VERIFICATION: "true"
   ETCD_INITIAL_CLUSTER: m1=https://m1:2380,m2=https://m2:2380,m3=https://m3:2380
   ETCD_INITIAL_CLUSTER_TOKEN: muster
+  MUSTER_SECRETS_KEY_FILE: /etc/muster/secrets-key/keys
 
 services:
   # Makes the one certificate that the peer port admits, and ends. Whoever has it can write anything, so mount its volume
@@ -37,6 +40,13 @@ services:
     command: [certificate, /var/lib/muster, m1, m2, m3]
     network_mode: none
     volumes: ["peer-tls:/var/lib/muster"]
+  # Makes the key that encrypts secrets, and ends. No backup has it, so keep a copy:
+  # docker compose cp m1:/etc/muster/secrets-key/keys secrets-key
+  secrets-key:
+    <<: *image
+    command: [secrets-key, /var/lib/muster/keys]
+    network_mode: none
+    volumes: ["secrets-key:/var/lib/muster"]
   m1:
     <<: *member
     environment:
@@ -45,7 +55,7 @@ services:
       ETCD_ADVERTISE_CLIENT_URLS: http://m1:2379
       ETCD_INITIAL_ADVERTISE_PEER_URLS: https://m1:2380
     ports: ["127.0.0.1:2379:2379"]
-    volumes: ["m1:/var/lib/muster", "peer-tls:/etc/muster/peer:ro"]
+    volumes: ["m1:/var/lib/muster", "peer-tls:/etc/muster/peer:ro", "secrets-key:/etc/muster/secrets-key:ro"]
   m2:
     <<: *member
     environment:
@@ -54,7 +64,7 @@ services:
       ETCD_ADVERTISE_CLIENT_URLS: http://m2:2379
       ETCD_INITIAL_ADVERTISE_PEER_URLS: https://m2:2380
     ports: ["127.0.0.1:2381:2379"]
-    volumes: ["m2:/var/lib/muster", "peer-tls:/etc/muster/peer:ro"]
+    volumes: ["m2:/var/lib/muster", "peer-tls:/etc/muster/peer:ro", "secrets-key:/etc/muster/secrets-key:ro"]
   m3:
     <<: *member
     environment:
@@ -63,7 +73,7 @@ services:
       ETCD_ADVERTISE_CLIENT_URLS: http://m3:2379
       ETCD_INITIAL_ADVERTISE_PEER_URLS: https://m3:2380
     ports: ["127.0.0.1:2383:2379"]
-    volumes: ["m3:/var/lib/muster", "peer-tls:/etc/muster/peer:ro"]
+    volumes: ["m3:/var/lib/muster", "peer-tls:/etc/muster/peer:ro", "secrets-key:/etc/muster/secrets-key:ro"]
 
   # A service of yours. The others reach it by its name, so this is what it registers, and not localhost.
   # orders:
@@ -74,6 +84,7 @@ services:
 
 volumes:
   peer-tls:
+  secrets-key:
   m1:
   m2:
   m3:

@@ -6,6 +6,10 @@
 # muster-peer-tls needs an issuer of its own, which signs for nobody else: whoever has a certificate of its authority can
 # write anything.
 #
+# The secret muster-secrets-key has the key that encrypts secrets. No backup has it, so keep the file:
+#   openssl rand -hex 32 > secrets-key
+#   kubectl create secret generic muster-secrets-key --namespace muster --from-file=keys=secrets-key
+#
 # A container of yours finds the members by MUSTER_ENDPOINTS=https://muster.muster.svc.cluster.local:2379, and by the files that
 # MUSTER_CACERT, MUSTER_CERT and MUSTER_KEY name. It registers the address of its pod (status.podIP), never localhost.
 ---
@@ -220,6 +224,8 @@ spec:
               value: "muster"
             - name: ETCD_LISTEN_METRICS_URLS
               value: http://0.0.0.0:2381
+            - name: MUSTER_SECRETS_KEY_FILE
+              value: /etc/muster/secrets-key/keys
             - name: ETCD_LOG_LEVEL
               value: info
             - name: ETCD_CERT_FILE
@@ -292,6 +298,9 @@ spec:
             - name: peer-secret
               mountPath: /etc/muster/peer
               readOnly: true
+            - name: secrets-key-secret
+              mountPath: /etc/muster/secrets-key
+              readOnly: true
       volumes:
         - name: client-secret
           secret:
@@ -300,6 +309,10 @@ spec:
         - name: peer-secret
           secret:
             secretName: muster-peer-tls
+            defaultMode: 0440
+        - name: secrets-key-secret
+          secret:
+            secretName: muster-secrets-key
             defaultMode: 0440
   volumeClaimTemplates:
     - metadata:

@@ -52,7 +52,7 @@ async function start(...keyrings: Keyring[]) {
     await cluster.run(8000);
   };
   const listStored = async () => {
-    const { stored } = await servers[0].wait(servers[0].configs.encryption.describe());
+    const { stored } = await servers[0].wait(servers[0].configs.encryption.describe(OWN));
     return stored.map(({ key, names }) => [key, names]);
   };
   return { cluster, servers, keyrings, modes, restart, listStored };

@@ -86,6 +86,7 @@ export type ServiceList = Schemas['ServiceList'];
 export type RegistrationResult = Schemas['RegistrationResult'];
 export type MemberResource = Schemas['Member'];
 export type ClusterState = Schemas['ClusterState'];
+export type SecretsKeys = Schemas['SecretsKeys'];
 export type ClusterStatus = Schemas['ClusterStatus'];
 export type MemberMetrics = Schemas['MemberMetrics'];
 export type StatusResource = Schemas['Status'];

@@ -20,7 +20,14 @@ export {
 export { writeLoginIds } from './revocation/login-ids.ts';
 export type { Registrants } from './revocation/revocations.ts';
 export type { RoutingTable } from './routing/routing-table.ts';
-export type { Encrypt, KeyFile, KeyFileContent, KeyInUse, SecretKeys } from './secrets/secret-keys.ts';
+export type {
+  Encrypt,
+  KeyFile,
+  KeyFileContent,
+  KeyInUse,
+  SecretKeys,
+  ServerKeys,
+} from './secrets/secret-keys.ts';
 export type { Precondition } from './store/conditions.ts';
 export type { Credentials } from './store/login.ts';
 export { describeUnknown, PeerQueries, type QueryPeers } from './store/peer-queries.ts';

@@ -28,7 +28,7 @@ type Variable = {
 type Resource = { readonly kind: string; readonly metadata: { readonly name: string } };
 
 const isPassword = ({ kind, metadata }: Resource) =>
-  kind === 'Secret' && !/-(tls|token)$/.test(metadata.name);
+  kind === 'Secret' && !/-(tls|token|secrets-key)$/.test(metadata.name);
 
 function rendered(...set: readonly string[]) {
   const flags = set.map((one) => `--set=${one}`);
@@ -74,6 +74,7 @@ describe('the chart', { skip: !HELM }, () => {
       'Secret',
       'Secret',
       'Secret',
+      'Secret',
       'Service',
       'Service',
       'ServiceAccount',
@@ -84,6 +85,7 @@ describe('the chart', { skip: !HELM }, () => {
       'pdb.create=false',
       'networkPolicy.enabled=false',
       'auth.peer.existingSecret=peers',
+      'auth.existingSecretsKey=keys',
       'serviceAccount.create=false',
       'persistence.enabled=false',
     ];
@@ -145,6 +147,19 @@ describe('the chart', { skip: !HELM }, () => {
         assert.deepEqual(listSources(port), ['everybody']);
       assert.deepEqual(listSources(8600, 'UDP'), ['everybody']);
     }
+  });
+
+  it('makes a key for the secrets, which nothing replaces or deletes', () => {
+    const objects = parseAllDocuments(renderChart(['--set', 'commonAnnotations.a=b'])).map((document) =>
+      document.toJS(),
+    );
+    const { metadata, immutable, data } = objects.find(({ metadata }) =>
+      metadata.name.endsWith('-secrets-key'),
+    );
+    assert.match(atob(data.keys), /^[0-9a-f]{64}$/);
+    assert.equal(immutable, true);
+    assert.deepEqual(metadata.annotations, { a: 'b', 'helm.sh/resource-policy': 'keep' });
+    assert.equal(variables().MUSTER_SECRETS_KEY_FILE, '/etc/muster/secrets-key/keys');
   });
 
   it('requires a certificate of peers by default, which it makes with an authority of its own', () => {

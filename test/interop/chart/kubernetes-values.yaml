@@ -2,6 +2,7 @@ fullnameOverride: muster
 image:
   tag: latest
 auth:
+  existingSecretsKey: muster-secrets-key
   rbac:
     create: false
   client: &tls

@@ -16,6 +16,10 @@ const HEAD = `# Three members as a StatefulSet, in the namespace muster. The sec
 # muster-peer-tls needs an issuer of its own, which signs for nobody else: whoever has a certificate of its authority can
 # write anything.
 #
+# The secret muster-secrets-key has the key that encrypts secrets. No backup has it, so keep the file:
+#   openssl rand -hex 32 > secrets-key
+#   kubectl create secret generic muster-secrets-key --namespace muster --from-file=keys=secrets-key
+#
 # A container of yours finds the members by MUSTER_ENDPOINTS=https://muster.muster.svc.cluster.local:2379, and by the files that
 # MUSTER_CACERT, MUSTER_CERT and MUSTER_KEY name. It registers the address of its pod (status.podIP), never localhost.
 `;

@@ -19,6 +19,7 @@ import { goProgram } from '../../support/go.ts';
 import { KubeApiServer } from '../../support/kubernetes.ts';
 import { freePorts } from '../../support/ports.ts';
 import { MUSTERD } from '../../support/programs.ts';
+import { getSecretsKeyFile } from '../../support/secrets-key.ts';
 import { until } from '../../support/until.ts';
 
 const etcd = goProgram('etcd-3.7.5') ?? '';
@@ -35,6 +36,7 @@ const TLS_SECRET: Readonly<Record<string, string>> = {
   'tls.key': key,
   // Any long random text serves as the secret of scoped tokens.
   secret: key,
+  keys: getSecretsKeyFile(),
 };
 
 const allRendered: Manifest[] = [];
@@ -141,6 +143,7 @@ describe("the chart's gateways", { skip: !HELM || !etcd }, () => {
       assert.deepEqual(resources.map(({ kind }) => kind).sort(), [
         'Deployment',
         'PodDisruptionBudget',
+        'Secret',
         'Secret',
         'Service',
       ]);

@@ -91,6 +91,7 @@ const ROWS: readonly Row[] = [
   ['GET /v1/auth/user', 200, 200],
   ['GET /v1/members', 200, 200],
   ['GET /v1/members/status', 200, 200],
+  ['GET /v1/secrets-keys', 403, 200],
   ['GET /v1/status', 200, 200],
   ['DELETE /v1/leases/7', 403, 204],
   ['POST /v1/auth/logout', 204, 204],

@@ -58,8 +58,8 @@ export function skipWithoutHosts(): string | false {
 export class Hosts {
   readonly #hosts = new Map<string, Host>();
 
-  /** Every host finds the tarballs in `/mnt`, and root can install them. */
-  async boot(tarballs: readonly string[]): Promise<void> {
+  /** Every host finds the tarballs in `/mnt`, and root can install them. `earlier` is another release of one of them. */
+  async boot(tarballs: readonly string[], earlier?: string): Promise<void> {
     const shared = temporaryDirectory('hosts');
     const files = join(shared, 'files');
     mkdirSync(files);
@@ -71,8 +71,11 @@ export class Hosts {
     const settings = 'cache=/mnt/cache\noffline=true\naudit=false\nupdate-notifier=false';
     writeFileSync(join(files, 'npmrc'), `${settings}\nregistry=${registry}`, { mode: 0o600 });
     const cached = npm('install', '--no-audit', '--prefix=project', '--cache=files/cache', ...tarballs);
+    if (earlier) cpSync(earlier, join(files, 'earlier.tgz'));
+    const cachedEarlier =
+      earlier && npm('install', '--no-audit', '--prefix=earlier', '--cache=files/cache', earlier);
     for (const name of Object.keys(ADDRESSES)) this.#hosts.set(name, new Host(shared, name));
-    await Promise.all([cached, this.#connect()]);
+    await Promise.all([cached, cachedEarlier, this.#connect()]);
   }
 
   /** The bridge is on the administrator's host. */

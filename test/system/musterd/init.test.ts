@@ -27,19 +27,22 @@ type Service = {
   readonly volumes: readonly string[];
 };
 
-/** Returns the members as `services`, and apart from them the service that makes their certificate. */
+/** Returns the members as `services`, and apart from them the services that make their certificate and their key. */
 function parseCompose(text: string) {
   const { services: all, volumes } = parse(text, { merge: true });
-  const { 'peer-tls': maker, ...services } = all;
+  const { 'peer-tls': maker, 'secrets-key': keyMaker, ...services } = all;
   return {
     maker: maker as { readonly command: readonly string[]; readonly volumes: readonly string[] },
+    keyMaker: keyMaker as { readonly command: readonly string[] },
     services: services as Record<string, Service>,
     volumes: volumes as Record<string, null>,
   };
 }
 
 it('writes a compose file whose peer port admits the certificate in its volume, and no other', async (t) => {
-  const { maker, services } = parseCompose(readFileSync(join(written('compose'), 'compose.yaml'), 'utf8'));
+  const { maker, keyMaker, services } = parseCompose(
+    readFileSync(join(written('compose'), 'compose.yaml'), 'utf8'),
+  );
   assert.deepEqual(maker.volumes, ['peer-tls:/var/lib/muster']);
   const makeCertificate = (volume: string) => {
     const args = maker.command.map((word) => word.replace('/var/lib/muster', volume));
@@ -51,11 +54,18 @@ it('writes a compose file whose peer port admits the certificate in its volume, 
   assert.deepEqual(makeCertificate(volume), own, 'it is kept at the next start');
   for (const name of Object.keys(services)) assert.ok(new X509Certificate(own.cert).checkHost(name), name);
 
+  const makeKey = () => {
+    const args = keyMaker.command.map((word) => word.replace('/var/lib/muster', volume));
+    execFileSync(process.execPath, [MUSTERD, 'container', ...args]);
+    return readFileSync(join(volume, 'keys'), 'utf8');
+  };
+  assert.equal(makeKey(), makeKey());
+
   const ports = await freePorts(6);
   const members = Object.values(services).map(({ environment }, own) => {
     const localize = (text: string) =>
       text
-        .replace('/etc/muster/peer', volume)
+        .replace(/\/etc\/muster\/(peer|secrets-key)/, volume)
         .replace('0.0.0.0', `m${own + 1}`)
         .replace(/m(\d):2379/g, (_, n) => `127.0.0.1:${ports[n - 1]}`)
         .replace(/m(\d):2380/g, (_, n) => `localhost:${ports[Number(n) + 2]}`);
@@ -67,7 +77,7 @@ it('writes a compose file whose peer port admits the certificate in its volume, 
   t.after(() => Promise.all(members.map((member) => member.stop('SIGKILL'))));
   const [first] = members as [Child];
   await first.ready(async () => assert.match(first.output, /ready to serve client requests/), 60_000);
-  assert.doesNotMatch(first.output, /rejected connection|anybody may/);
+  assert.doesNotMatch(first.output, /rejected connection|anybody may|cannot read or write secrets/);
   const foreign = makeCertificate(temporaryDirectory('volume'));
   connect({ host: '127.0.0.1', port: ports[3] as number, ca: own.cert, servername: 'm1', ...foreign })
     .on('error', () => {})
@@ -89,7 +99,11 @@ it('writes a compose file whose members know each other and keep their data', ()
     assert.deepEqual(config.initialCluster.get(name), config.advertisePeerUrls);
     assert.deepEqual(config.autoCompaction, { mode: 'periodic', retentionMs: 8 * 3_600_000 });
     assert.equal(config.historyYieldsToQuota, true);
-    assert.deepEqual(mounted, [`${name}:${volume}`, 'peer-tls:/etc/muster/peer:ro']);
+    assert.deepEqual(mounted, [
+      `${name}:${volume}`,
+      'peer-tls:/etc/muster/peer:ro',
+      'secrets-key:/etc/muster/secrets-key:ro',
+    ]);
     assert.ok(name in volumes);
     assert.deepEqual(config.pages.hosts, [...Object.keys(services), 'localhost', '127.0.0.1']);
   }

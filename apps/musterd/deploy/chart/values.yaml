@@ -21,6 +21,9 @@ auth:
   # Not Bitnami's. Its key `secret` has at least 32 random characters, which sign scoped tokens. Default: a secret that the chart
   # makes, kept from one upgrade to the next.
   existingTokenSecret: ""
+  # Not Bitnami's. Its key `keys` is the --secrets-key-file. Default: a secret that the chart makes, which cannot be changed and
+  # outlasts the release. Keep a copy: no backup has it.
+  existingSecretsKey: ""
   rbac:
     # Calls need a user. The first one is root, with the password below or the one in the secret.
     create: true

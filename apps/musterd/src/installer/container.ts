@@ -1,5 +1,5 @@
 /** `musterd container`: the entry point of the container image. */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { Failure } from '@muster/cli/command-line';
 import {
@@ -11,6 +11,7 @@ import {
 } from '@muster/server/container';
 import { ctl } from '../client/ctl.ts';
 import { type Command, passArguments } from '../process/command.ts';
+import { replaceFile } from './cluster/files.ts';
 
 const gatewayApp = () => import('@muster/gateway-app/container');
 
@@ -34,6 +35,16 @@ const COMMANDS: readonly Command[] = [
     usage: 'DIRECTORY HOST ...',
     arity: [2, Number.POSITIVE_INFINITY],
     run: ({ args: [directory = '', ...hosts] }) => ensureCertificate(directory, hosts, 100),
+  },
+  {
+    name: 'secrets-key',
+    summary: 'Makes the --secrets-key-file that the members of compose.yaml share, unless it is there',
+    usage: 'FILE',
+    arity: [1, 1],
+    async run({ args: [path = ''] }) {
+      const { Keyring } = await import('@muster/cli/secrets-keys');
+      if (!existsSync(path)) replaceFile(path, new Keyring().withNewKey().format());
+    },
   },
 ];
 

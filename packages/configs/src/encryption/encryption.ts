@@ -3,10 +3,12 @@
  * with it whatever has another key or none. Each write compares what it has read, so the work can be interrupted and repeated.
  */
 import { equalBytes, sleep, toSpan } from '@muster/base';
-import { ifModRevision, KvError, unless } from '@muster/contract';
-import type { Encrypt, KeyInUse, SecretKeys } from '@muster/registry';
+import { ifModRevision, KvError, type SecretsKeys, unless } from '@muster/contract';
+import type { CallOptions } from '@muster/kv';
+import type { Encrypt, KeyInUse, SecretKeys, ServerKeys } from '@muster/registry';
 import { CHECK_SECRETS_PREFIX } from '@muster/services';
 import { showsDigests } from '../store/digests.ts';
+import { omitUndefined } from '../store/history.ts';
 import { describeLayer } from '../store/layer-id.ts';
 import { pack, type Unit } from '../store/own-store.ts';
 import type { StoreParts } from '../store/parts.ts';
@@ -23,6 +25,7 @@ const NAMED_MAX = 10;
 export class Encryption {
   readonly #parts: StoreParts;
   readonly #keys: SecretKeys;
+  #describing: Promise<SecretsKeys> | undefined;
 
   constructor(parts: StoreParts, keys: SecretKeys) {
     this.#parts = parts;
@@ -49,15 +52,25 @@ export class Encryption {
     });
   }
 
-  /** Tells which keys the servers have, and which the stored secrets need. It checks no permissions. */
-  async describe() {
+  /** Tells which keys the servers have, and which the stored secrets need. Calls that overlap share one answer. */
+  async describe(call: CallOptions): Promise<SecretsKeys> {
+    await this.#parts.access.checkAllValues(call);
+    this.#describing ??= this.#describe().finally(() => (this.#describing = undefined));
+    return this.#describing;
+  }
+
+  async #describe(): Promise<SecretsKeys> {
     const [{ id: inUse }, servers] = await Promise.all([this.#keys.readInUse(), this.#keys.survey()]);
     const stored = Array.from(await this.#groupByKey(), ([key, names]) => ({
       ...(key !== undefined && { key }),
       count: names.size,
       names: [...names].slice(0, NAMED_MAX),
     }));
-    return { inUse, servers: servers.map(({ isOutdated: _, ...server }) => server), stored };
+    const describeServer = ({ server, keys, problem }: ServerKeys) => ({
+      server,
+      ...omitUndefined({ keys: keys && [...keys], problem }),
+    });
+    return { ...omitUndefined({ inUse }), servers: servers.map(describeServer), stored };
   }
 
   /** The table does not show the headers of checks. */

@@ -102,6 +102,12 @@ export class ConfigAccess {
     for (const some of cut([ids].flat(), PROBES_PER_CALL)) await this.#read(some.map(probeHistory), call);
   }
 
+  /** Checks that the client may read every configuration that is no secret. */
+  async checkAllValues(call: CallOptions): Promise<void> {
+    await this.#context.refuseScopedToken(call);
+    await this.#context.api.range({ ...ALL_LAYERS, keysOnly: true, limit: 1, uncounted: true }, call);
+  }
+
   /** Rejects for a client that has to log in, and for a scoped token. */
   async checkLogin(call: CallOptions): Promise<void> {
     const { api } = this.#context;

@@ -1015,6 +1015,27 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/secrets-keys": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Compare the servers' keys with those that the stored secrets need
+         * @description The responding server asks all members and gateways for the ids of the keys in their `--secrets-key-file`. An id tells
+         *     nothing about its key. The client needs the permission to read `config/`.
+         */
+        get: operations["getSecretsKeys"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/status": {
         parameters: {
             query?: never;
@@ -2561,6 +2582,27 @@ export interface components {
             leader: components["schemas"]["MemberId"] | null;
             term: number;
             revision: number;
+        };
+        SecretsKeys: {
+            /** @description The id of the key that encrypts new secrets. It is absent until a key has been needed. */
+            inUse?: string;
+            servers: {
+                /** @description The name of a member or a gateway. */
+                server: string;
+                /** @description The ids of its keys, the oldest first. They are absent if it has not told them. */
+                keys?: string[];
+                /** @description Why it has no keys, or has not told them. */
+                problem?: string;
+            }[];
+            /** @description The stored secrets, by their keys. */
+            stored: {
+                /** @description The id of the key. It is absent for secrets that are not encrypted yet. */
+                key?: string;
+                /** @description The number of these layers and checks. */
+                count: number;
+                /** @description The first ten of them. */
+                names: string[];
+            }[];
         };
         ClusterStatus: {
             /** @description The time since the members were asked. */
@@ -6441,6 +6483,40 @@ export interface operations {
             400: components["responses"]["Problem"];
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+        };
+    };
+    getSecretsKeys: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The keys */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SecretsKeys"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            409: components["responses"]["Problem"];
             410: components["responses"]["Problem"];
             421: components["responses"]["Misdirected"];
             429: components["responses"]["Problem"];

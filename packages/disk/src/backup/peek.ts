@@ -6,24 +6,27 @@ import { KeyValueSchema } from './gen/backend_pb.js';
 import { parseRevisionKey } from './import-buckets.ts';
 import { openBolt } from './status.ts';
 
-type Peek = {
+type Peek<T> = {
   /** Whether authentication is on. */
   readonly hasLogins: boolean;
-  /** The newest values of the keys under the prefix. */
-  readonly values: ReadonlyMap<string, Uint8Array>;
+  /** What was read from the newest values of the keys. */
+  readonly values: ReadonlyMap<string, T>;
 };
 
-/** Throws for a file that is damaged. It does not check the hash. */
-export function peekBackup(path: string, prefix: string): Peek {
-  const values = new Map<string, Uint8Array>();
+/** `read` returns what to keep of a key, if anything. Throws for a file that is damaged. It does not check the hash. */
+export function peekBackup<T>(
+  path: string,
+  read: (key: string, value: Uint8Array) => T | undefined,
+): Peek<T> {
+  const values = new Map<string, T>();
   let hasLogins = false;
 
   const noteRevision = (revisionKey: Uint8Array, record: Uint8Array): void => {
     const { key, value } = fromBinary(KeyValueSchema, record);
     const name = utf8Text(key);
-    if (!name.startsWith(prefix)) return;
-    if (parseRevisionKey(revisionKey).deleted) values.delete(name);
-    else values.set(name, Uint8Array.from(value));
+    const kept = parseRevisionKey(revisionKey).deleted ? undefined : read(name, value);
+    if (kept === undefined) values.delete(name);
+    else values.set(name, kept);
   };
 
   const source = fileSource(path);

@@ -61,6 +61,7 @@ describe('a server where everybody has to say who they are', () => {
     ['GET', '/v1/watch?cluster=true'],
     ['GET', '/v1/members'],
     ['GET', '/v1/members/status'],
+    ['GET', '/v1/secrets-keys'],
     ['GET', '/v1/status'],
   ];
   const init = (method: string, body: unknown, headers: Record<string, string>): RequestInit =>

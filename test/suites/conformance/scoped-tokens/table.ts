@@ -229,6 +229,7 @@ export const V1_ROWS: Readonly<Record<keyof OpenApiOperations, Row<HttpRequest>>
   getConfigRollout: { write: [`GET ${PAGE}/rollout`] },
   patchConfigRollout: { write: [[`PATCH ${PAGE}/rollout`, { state: 'promoted' }]] },
   rollBackConfig: { write: [`POST ${PAGE}/rollback`] },
+  getSecretsKeys: { write: ['GET /v1/secrets-keys'] },
   getClusterStatus: { write: ['GET /v1/members/status'] },
   listNamespaces: { outside: ['GET /v1/namespaces'] },
   listMembers: { write: ['GET /v1/members'] },

@@ -24,6 +24,7 @@ import { readState } from '../access/apply.ts';
 import { listConfigs } from '../config/layer.ts';
 import { checkNewerValues } from './newer-values.ts';
 import { checkPlainKeys } from './plain-keys.ts';
+import { checkSecretsKeys } from './secrets-keys.ts';
 import { ask, type Check, findClient, type Remark, type Survey } from './survey.ts';
 
 /** Each kind of finding names at most this many configurations or services. */
@@ -65,6 +66,7 @@ export const checkConfigs: Check = async (survey) => {
     return [
       ...(await checkNewerValues(registry, summaries)),
       ...(await checkReaders(registry, summaries)),
+      ...(await checkSecretsKeys(registry)),
       ...(await checkRoles(survey, client, summaries)),
       ...(await checkPlainKeys(survey, client, summaries)),
     ];

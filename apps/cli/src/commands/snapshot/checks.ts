@@ -2,9 +2,12 @@
 import { orElse, printable, utf8Text } from '@muster/base';
 import { CONFIG_STORE_PREFIX } from '@muster/contract';
 import { peekBackup } from '@muster/disk';
+import { CHECK_SECRETS_PREFIX } from '@muster/services';
+import { findKeyId } from '@muster/store-access/keyring';
 import { Failure } from '../../process/failure.ts';
 
 const HEADS_PREFIX = `${CONFIG_STORE_PREFIX}live/heads/`;
+const ENCRYPTED_PREFIXES = [`${CONFIG_STORE_PREFIX}texts/`, CHECK_SECRETS_PREFIX];
 const NAMES_SHOWN = 10;
 
 export type BackupFindings = {
@@ -12,6 +15,8 @@ export type BackupFindings = {
   readonly hasLogins: boolean;
   /** The lines to print before any others. */
   readonly warnings: readonly string[];
+  /** The ids of the keys that have encrypted its secrets. */
+  readonly neededKeys: readonly string[];
 };
 
 /** The part of a layer's head that tells whether it is a secret. */
@@ -19,13 +24,24 @@ type Head = { readonly name: string; readonly current?: { readonly secret?: true
 
 /** It finds nothing in a damaged file, which the restore itself refuses in etcd's words. */
 export function examineBackup(path: string): BackupFindings {
-  const found = orElse(() => peekBackup(path, HEADS_PREFIX), undefined);
-  const heads = Array.from(found?.values.values() ?? [], (value): Head | undefined =>
-    orElse(() => JSON.parse(utf8Text(value)), undefined),
-  );
-  const secrets = heads.flatMap((head) => (head?.current?.secret && !head.current.deleted ? head.name : []));
+  const found = orElse(() => peekBackup(path, examineKey), undefined);
+  const traces = [...(found?.values.values() ?? [])];
+  const secrets = traces.flatMap(({ secret }) => secret ?? []);
+  const neededKeys = [...new Set(traces.flatMap(({ keyId }) => keyId ?? []))];
   const warnings = secrets.length > 0 ? describeOldSecrets([...new Set(secrets)].sort()) : [];
-  return { hasLogins: found?.hasLogins ?? false, warnings };
+  return { hasLogins: found?.hasLogins ?? false, warnings, neededKeys };
+}
+
+/** Finds the name of a secret in a head, and the id of a key in an encrypted value. */
+function examineKey(
+  key: string,
+  value: Uint8Array,
+): { secret?: string; keyId?: string | undefined } | undefined {
+  if (ENCRYPTED_PREFIXES.some((prefix) => key.startsWith(prefix))) return { keyId: findKeyId(value) };
+  if (!key.startsWith(HEADS_PREFIX)) return undefined;
+
+  const head = orElse((): Head | undefined => JSON.parse(utf8Text(value)), undefined);
+  return head?.current?.secret && !head.current.deleted ? { secret: head.name } : undefined;
 }
 
 function describeOldSecrets(names: readonly string[]): string[] {

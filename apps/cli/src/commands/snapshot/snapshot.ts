@@ -76,9 +76,10 @@ function readStatus<T>(read: (path: string) => T, path: string): T {
   }
 }
 
-function describeStart(name: string, dataDir: string, walDir: string | undefined): string {
+function describeStart(name: string, dataDir: string, walDir: string | undefined, keyFile: string): string {
   const flags = [`--name=${name}`, `--data-dir=${resolve(dataDir)}`];
   if (walDir !== undefined) flags.push(`--wal-dir=${resolve(walDir)}`);
+  if (keyFile !== '') flags.push(`--secrets-key-file=${resolve(keyFile)}`);
   return `Snapshot restored to ${dataDir}\nStart \`musterd server\` with the flags for the member's URLs, and ${flags.join(' ')}\n`;
 }
 
@@ -135,6 +136,9 @@ export const SNAPSHOT_VERBS = [
       'keep-users': bool("Accept the backup's users and permissions, also those that were removed since"),
       'mark-compacted': bool('Mark the latest revision after restore as the point of scheduled compaction'),
       name: string('Human-readable name for this member', 'default'),
+      'secrets-key-file': filePath(
+        "The member's file of keys. Nothing is restored unless it opens the snapshot's secrets",
+      ),
       'skip-hash-check': bool(
         'Ignore snapshot integrity hash value (required if copied from data directory)',
       ),
@@ -156,7 +160,9 @@ export const SNAPSHOT_VERBS = [
       const accessFile = flags['access-file'];
       const findings = examineBackup(path);
       refuseRevival(findings, { accessFile, keepsUsers: flags['keep-users'] });
-      for (const line of findings.warnings) call.io.err(`${line}\n`);
+      const { checkKeyFile } = await import('./secrets-keys.ts');
+      const onKeys = checkKeyFile(findings.neededKeys, flags['secrets-key-file']);
+      for (const line of [...findings.warnings, ...onKeys]) call.io.err(`${line}\n`);
 
       await using scratch = accessFile
         ? await mkdtempDisposable(join(tmpdir(), 'muster-restore-'))
@@ -183,7 +189,7 @@ export const SNAPSHOT_VERBS = [
       } finally {
         progress.done();
       }
-      call.io.out(describeStart(flags.name, dataDir, walDir));
+      call.io.out(describeStart(flags.name, dataDir, walDir, flags['secrets-key-file']));
     },
   }),
   verb({

@@ -170,6 +170,11 @@ and with it the pods that run.
 {{- end -}}
 {{- end -}}
 
+{{/* The name of the secret with the keys that encrypt secrets. */}}
+{{- define "muster.secretsKey" -}}
+{{- default (printf "%s-secrets-key" (include "muster.fullname" .)) .Values.auth.existingSecretsKey -}}
+{{- end }}
+
 {{/* The name of the secret that signs scoped tokens. Empty for members without users. */}}
 {{- define "muster.tokenSecret" -}}
 {{- if or .Values.auth.existingTokenSecret .Values.auth.rbac.create .Values.gateway.cluster.endpoints -}}

@@ -92,6 +92,8 @@ spec:
             - name: MUSTER_GATEWAY_KEY
               value: /etc/muster/cluster/{{ $cluster.tls.certKeyFilename }}
             {{- end }}
+            - name: MUSTER_GATEWAY_SECRETS_KEY_FILE
+              value: /etc/muster/secrets-key/keys
             {{- if $cluster.endpoints }}
             - name: MUSTER_GATEWAY_TOKEN_SECRET_FILE
               value: /etc/muster/token/secret
@@ -150,7 +152,7 @@ spec:
             {{- toYaml . | nindent 12 }}
           {{- end }}
       {{- $secrets := dict }}
-      {{- range $volume, $secret := dict "gateway" $tls.existingSecret "cluster" $cluster.tls.existingSecret "token" (and $cluster.endpoints (include "muster.tokenSecret" .)) }}
+      {{- range $volume, $secret := dict "gateway" $tls.existingSecret "cluster" $cluster.tls.existingSecret "token" (and $cluster.endpoints (include "muster.tokenSecret" .)) "secrets-key" (include "muster.secretsKey" .) }}
       {{- if $secret }}{{ $_ := set $secrets $volume (dict "secretName" $secret) }}{{ end }}
       {{- end }}
       {{- if $trustsMembers }}
@@ -158,7 +160,6 @@ spec:
       {{- $authority := dict "key" (default "ca.crt" .Values.auth.client.caFilename) "path" $cluster.tls.caFilename }}
       {{- $_ := set $secrets "cluster" (dict "secretName" .Values.auth.client.existingSecret "items" (list $authority)) }}
       {{- end }}
-      {{- if $secrets }}
           volumeMounts:
             {{- range $volume, $_ := $secrets }}
             - name: {{ $volume }}-secret
@@ -172,7 +173,6 @@ spec:
             {{- toYaml $secret | nindent 12 }}
             defaultMode: 0440
         {{- end }}
-      {{- end }}
 ---
 apiVersion: v1
 kind: Service

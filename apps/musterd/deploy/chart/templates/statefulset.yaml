@@ -3,7 +3,7 @@
 {{- $global := default dict .Values.global -}}
 {{- $auth := .Values.auth -}}
 {{- $backupClaim := and .Values.backup.enabled .Values.backup.existingClaim -}}
-{{- $secrets := dict "client" (ternary $auth.client.existingSecret "" $auth.client.secureTransport) "peer" (include "muster.peerSecret" .) "token" (include "muster.tokenSecret" .) -}}
+{{- $secrets := dict "client" (ternary $auth.client.existingSecret "" $auth.client.secureTransport) "peer" (include "muster.peerSecret" .) "token" (include "muster.tokenSecret" .) "secrets-key" (include "muster.secretsKey" .) -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -119,6 +119,8 @@ spec:
             - name: MUSTER_TOKEN_SECRET_FILE
               value: /etc/muster/token/secret
             {{- end }}
+            - name: MUSTER_SECRETS_KEY_FILE
+              value: /etc/muster/secrets-key/keys
             - name: ETCD_LOG_LEVEL
               value: {{ .Values.logLevel }}
             {{- if $auth.client.secureTransport }}
@@ -245,7 +247,6 @@ spec:
               readOnly: true
             {{- end }}
             {{- end }}
-      {{- if or (not .Values.persistence.enabled) $secrets.client $secrets.peer $secrets.token $backupClaim }}
       volumes:
         {{- with $backupClaim }}
         - name: backups
@@ -264,7 +265,6 @@ spec:
         - name: data
           emptyDir: {}
         {{- end }}
-      {{- end }}
   {{- if .Values.persistence.enabled }}
   {{- if .Values.persistentVolumeClaimRetentionPolicy.enabled }}
   persistentVolumeClaimRetentionPolicy:

@@ -34,6 +34,9 @@ export const INIT_CLUSTER = defineCommand({
     const folder = await openFolder({ dir: out, days });
     await folder.create(hosts);
     say(`Written: ${folder.path}. Keep its folder admin safe, because it has the keys of both authorities.`);
+    say(
+      `Keep a copy of ${folder.secretsKeys.path} apart from the backups: without it, nobody can read their secrets.`,
+    );
     if (hosts.length % 2 === 0)
       say(`${hosts.length} members tolerate no more failures than ${hosts.length - 1}.`);
     say(`${describeInstall(folder, hosts)}\n  . ${resolve(folder.path, 'admin/env')}\n  musterd doctor`);
@@ -94,6 +97,7 @@ const REVOKE = defineCommand({
     if (!folder.hasBeenHost(name)) return;
     folder.replaceTokenSecret();
     say('That host also had the secret of scoped tokens, so the folders of all hosts have a new one.');
+    say('It had the key of the secrets too: replace that with `musterd cluster rotate-secrets-key`.');
     say('Install each folder, and then run `sudo systemctl restart muster` there, one host at a time.');
   },
 });
@@ -162,6 +166,43 @@ const ROTATE = defineCommand({
   },
 });
 
+const ROTATE_SECRETS_KEY = defineCommand({
+  name: 'rotate-secrets-key',
+  summary: 'Adds a key for the secrets. Run again, it retires the former key if every server has the new one',
+  description:
+    'The servers encrypt all secrets anew by themselves. The folder admin keeps every key, for older backups.',
+  arity: [0, 0],
+  flags: { dir: FOLDER_FLAGS.dir },
+  async run({ flags: { dir } }) {
+    const folder = await openFolder({ dir, days: 1 });
+    await (folder.secretsKeys.isRotating ? retireSecretsKey(folder) : addSecretsKey(folder));
+  },
+});
+
+function addSecretsKey(folder: ClusterFolder): void {
+  const { hosts, secretsKeys } = folder;
+  secretsKeys.beginRotation();
+  say(
+    `Step 1 of 2: the folders have the new key ${secretsKeys.readAll().newest}. No server uses it before all have it.`,
+  );
+  say(`Renew your copy of ${secretsKeys.path} now. Give each gateway the secrets-key of a host's folder.`);
+  say(`${describeInstall(folder, hosts)}\n  musterd cluster rotate-secrets-key --dir ${folder.path}`);
+}
+
+async function retireSecretsKey(folder: ClusterFolder): Promise<void> {
+  const { hosts, secretsKeys } = folder;
+  // The first step may have been interrupted.
+  secretsKeys.writeHosts();
+  const count = await (await import('./secrets-rotation.ts')).awaitNewestKey(folder);
+  secretsKeys.endRotation();
+
+  const { newest, ids } = secretsKeys.readAll();
+  say(`Step 2 of 2: every server has the key ${newest}, and all secrets are encrypted with it (${count}).`);
+  if (ids.length === 1) return;
+  say(`The hosts' folders no longer have the former key. ${secretsKeys.path} keeps it, for older backups.`);
+  say(describeInstall(folder, hosts));
+}
+
 const REPLACE = defineCommand({
   name: 'replace',
   summary:
@@ -215,6 +256,12 @@ const RESTORE = defineCommand({
       'An access file, which is applied with --replace-all before the member starts. All hosts need the same one.',
     ),
     'keep-users': bool("Accepts the backup's users and permissions, also those that were removed since."),
+    'secrets-key-file': string(
+      'A copy of admin/secrets-key, for a backup whose key this host no longer has.',
+    ),
+    'without-secrets-key': bool(
+      'Restores even if the key does not fit. The secrets are unreadable until the servers get it.',
+    ),
     'discard-newer': bool("Replaces the member's data even if that is newer than the backup."),
   },
   async run({ args: [file = ''], flags }) {
@@ -231,6 +278,8 @@ const RESTORE = defineCommand({
       hosts: hosts === '' ? undefined : parseHosts(hosts),
       accessFile: flags['access-file'],
       keepsUsers: flags['keep-users'],
+      keyFile: flags['secrets-key-file'],
+      needsKey: !flags['without-secrets-key'],
       discardsNewer: flags['discard-newer'],
     });
   },
@@ -253,7 +302,7 @@ export const CERT = {
 
 export const CLUSTER = {
   examples: ['musterd cluster replace 10.0.0.12 10.0.0.14'],
-  children: [REPLACE, ADD, PROMOTE, RECOVER, RESTORE, INSTALL],
+  children: [REPLACE, ADD, PROMOTE, ROTATE_SECRETS_KEY, RECOVER, RESTORE, INSTALL],
 };
 
 async function openFolder({ dir, days }: FolderFlags): Promise<ClusterFolder> {

@@ -13,6 +13,9 @@ export const REMOVED_IDS = 'removed-members';
 /** The file of `--token-secret-file`, in `admin/` and in each host's folder. */
 export const TOKEN_SECRET = 'token-secret';
 
+/** The file of `--secrets-key-file`. In `admin/` it has every key that the cluster has had, and in a host's folder those in use. */
+export const SECRETS_KEY = 'secrets-key';
+
 /** What `musterd cert revoke` cannot do. */
 export const UNKNOWN_KEYS =
   'Keys that were issued from a copy of the folder admin are unknown here. Only `musterd cert rotate` ends them.';

@@ -37,6 +37,7 @@ import {
   TOKEN_SECRET,
   UNKNOWN_KEYS,
 } from './files.ts';
+import { FolderKeys } from './secrets-keys.ts';
 import { readUnit, TARBALL } from './templates.ts';
 
 const TEMPLATES = new URL('../../../deploy/host/', import.meta.url);
@@ -77,6 +78,7 @@ async function createFolder(path: string, fill: (staged: string) => Promise<void
 
 export class ClusterFolder {
   readonly path: string;
+  readonly secretsKeys: FolderKeys;
   /** How long the certificates that it issues are valid. */
   readonly #days: number;
   #tarball: string | undefined;
@@ -84,6 +86,9 @@ export class ClusterFolder {
   constructor(path: string, days: number) {
     this.path = path;
     this.#days = days;
+    this.secretsKeys = new FolderKeys(join(path, ADMIN), () =>
+      this.hosts.map((host) => this.findHost(host)).filter(existsSync),
+    );
   }
 
   async create(hosts: readonly string[]): Promise<void> {
@@ -97,6 +102,7 @@ export class ClusterFolder {
       await staged.#issue(admin, 'client', ADMIN);
       replaceFile(join(admin, 'env'), formatExports(listVariables(join(this.path, ADMIN), hosts)));
       staged.replaceTokenSecret();
+      staged.secretsKeys.create();
       const founding = { ETCD_INITIAL_CLUSTER: formatCluster(hosts), ETCD_INITIAL_CLUSTER_TOKEN: token };
       for (const host of hosts) await staged.writeHost(host, founding);
     });
@@ -159,6 +165,7 @@ export class ClusterFolder {
     const fill = async (into: string) => {
       for (const purpose of ['member', 'peer'] as const) await this.#issue(into, purpose, host);
       replaceFile(join(into, TOKEN_SECRET), read(join(this.path, ADMIN, TOKEN_SECRET)));
+      this.secretsKeys.writeHost(into);
       replaceFile(join(into, 'muster.service'), readUnit(), 0o644);
       replaceFile(join(into, 'install.sh'), read(new URL('install.sh', TEMPLATES)), 0o755);
       replaceFile(join(into, REVOKED_KEYS), readRevokedKeys(join(this.path, ADMIN)).join('\n'));

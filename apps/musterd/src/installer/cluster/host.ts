@@ -23,6 +23,7 @@ import {
   setVariables,
   TOKEN_SECRET,
 } from './files.ts';
+import { HOST_KEY_FILE, type KeyOptions, planRestoredKeys, readFolderKeys } from './host-keys.ts';
 
 const USER = 'muster';
 const ENV_FILE = '/etc/etcd.env';
@@ -75,6 +76,9 @@ export async function install(folder: string, start: boolean): Promise<void> {
   const given = readEnvironment(join(folder, 'etcd.env'));
   await checkHost(folder, given);
   const { dropsAuthority } = compareAuthorities(folder);
+  const keyring = readFolderKeys(folder);
+  const getsFirstKey =
+    keyring && fs.existsSync(ENV_FILE) && !readEnvironment(ENV_FILE).MUSTER_SECRETS_KEY_FILE;
   if (spawnSync('id', [USER]).status !== 0) {
     const shell = '/usr/sbin/nologin';
     run('useradd', ['--system', '--user-group', '--home-dir', '/var/lib/muster', '--shell', shell, USER]);
@@ -87,11 +91,15 @@ export async function install(folder: string, start: boolean): Promise<void> {
     if (name.endsWith('-key.pem') || name === TOKEN_SECRET) replaceFile(path, pem, 0o600, owner);
     else replaceFile(path, pem, 0o644);
   }
+  if (keyring) replaceFile(HOST_KEY_FILE, keyring.format(), 0o600, owner);
+  const keySetting = getsFirstKey && { MUSTER_SECRETS_KEY_FILE: HOST_KEY_FILE };
   // The two variables count only while a member has no data, and change when one is replaced.
   const { ETCD_INITIAL_CLUSTER = '', ETCD_INITIAL_CLUSTER_STATE = 'new' } = given;
   const members =
     ETCD_INITIAL_CLUSTER_STATE === 'new' ? {} : { ETCD_INITIAL_CLUSTER, ETCD_INITIAL_CLUSTER_STATE };
-  installOnce(join(folder, 'etcd.env'), ENV_FILE, 0o600, (text) => setVariables(text, members));
+  installOnce(join(folder, 'etcd.env'), ENV_FILE, 0o600, (text) =>
+    setVariables(text, { ...members, ...keySetting }),
+  );
   installOnce(join(folder, 'muster.service'), UNIT_FILE, 0o644);
   run('systemctl', ['daemon-reload']);
   const env = readEnvironment(ENV_FILE);
@@ -107,6 +115,10 @@ export async function install(folder: string, start: boolean): Promise<void> {
   run('systemctl', ['enable', 'muster']);
   if (start && dropsAuthority && isActive()) {
     say('The member restarts, which ends the connections and tokens of the former authority.');
+    run('systemctl', ['stop', 'muster']);
+  }
+  if (start && getsFirstKey && isActive()) {
+    say('The member restarts, because it has had no --secrets-key-file.');
     run('systemctl', ['stop', 'muster']);
   }
   if (start) await startMember(env, { mayFound: !env.ETCD_INITIAL_CLUSTER_STATE });
@@ -169,9 +181,9 @@ function installOnce(from: string, to: string, mode: number, update = (text: str
   const present = readIfThere(to);
   const text = update(present ?? wanted);
   if (text !== present) replaceFile(to, text, present === undefined ? mode : fs.statSync(to).mode & 0o777);
-  // A restore changes the token.
+  // A restore changes the token, and a folder of an earlier release names no key.
   const [ours, theirs] = [wanted, text].map((settings) =>
-    setVariables(settings, { ETCD_INITIAL_CLUSTER_TOKEN: '' }),
+    setVariables(settings, { ETCD_INITIAL_CLUSTER_TOKEN: '', MUSTER_SECRETS_KEY_FILE: '' }),
   );
   if (ours !== theirs) say(`${to} was kept, although it differs from ${from}.`);
 }
@@ -274,7 +286,7 @@ function startAlone(): void {
   }
 }
 
-type RestoreOptions = {
+type RestoreOptions = KeyOptions & {
   /** The new cluster's token. */
   readonly token: string;
   /** The new cluster's members, if they are not those in the settings. */
@@ -290,7 +302,7 @@ type RestoreOptions = {
 /** Replaces this host's member by one from a backup, which `-` reads from standard input. The old data is kept. */
 export async function restore(
   file: string,
-  { token, hosts, accessFile, keepsUsers, discardsNewer }: RestoreOptions,
+  { token, hosts, accessFile, keepsUsers, discardsNewer, ...keyOptions }: RestoreOptions,
 ): Promise<void> {
   requireRoot();
   const text = readIfThere(ENV_FILE);
@@ -306,7 +318,7 @@ export async function restore(
       `this member has the token ${token} already: choose a new one, and restore all members`,
       2,
     );
-  const changed = {
+  const changed: Record<string, string> = {
     ETCD_INITIAL_CLUSTER_TOKEN: token,
     ...(hosts && { ETCD_INITIAL_CLUSTER: formatCluster(hosts) }),
   };
@@ -322,6 +334,8 @@ export async function restore(
     const findings = examineBackup(backup);
     const { info, lines } = await prepareBackup(backup, scratch, accessFile);
     for (const line of [...findings.warnings, ...lines]) say(line);
+    const keys = planRestoredKeys(findings.neededKeys, env, keyOptions);
+    if (keys.line) say(keys.line);
 
     // A member that runs need not stop for the usual refusal. Only its files tell everything.
     if (!discardsNewer)
@@ -332,6 +346,8 @@ export async function restore(
       fs.chownSync(scratch, owner.uid, owner.gid);
       restoreData(backup, env, owner);
     });
+    if (keys.keyring) replaceFile(keys.path, keys.keyring.format(), 0o600, owner);
+    if (keys.line) changed.MUSTER_SECRETS_KEY_FILE = keys.path;
   } finally {
     fs.rmSync(scratch, { recursive: true, force: true });
   }

@@ -23,6 +23,7 @@ export const CONFIG_HANDLERS = {
     const page = await configs.list({ ...query, ns }, call);
     return encode({ ...page, configs: await configs.following.addCounts(page.configs, call) });
   },
+  getSecretsKeys: async ({ configs }, { call }) => encode(await configs.encryption.describe(call)),
   listConfigVersions: async ({ configs }, request) =>
     encode(await configs.listVersions(parseLayer(request), request.call)),
   diffConfig: async (context, request) => encode(await diffConfig(context, request)),
