@@ -3,7 +3,7 @@ import type { ConfigChangedLayer, ConfigRollout, ConfigServiceTrial } from '@mus
 import type { Summary, TrialGroup } from '../progress/progress.ts';
 import type { Census } from '../readers/facts.ts';
 import { countReaders, summarize, summarizeFinally } from '../readers/standing.ts';
-import type { Effects } from '../store/effects.ts';
+import type { Effects } from '../store/drafting/effects.ts';
 import { omitUndefined, showFields } from '../store/history.ts';
 import { type LayerId, toConfigLayer } from '../store/layer-id.ts';
 import type { Change, Proposal, Version } from '../store/records.ts';

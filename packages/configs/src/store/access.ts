@@ -55,8 +55,8 @@ export function probeWrites(api: EtcdApi, spans: readonly Parameters<typeof remo
   return api.txn({ compare: [], success: [], failure: spans.map(remove) }, call);
 }
 
-/** Who can reach a server. */
-export type Exposure = {
+/** Tells who can reach a server. */
+type Exposure = {
   /** Resolves with whether logins are on. */
   readonly hasLogins: (call: CallOptions) => Promise<boolean>;
   /** Whether other machines can connect. */

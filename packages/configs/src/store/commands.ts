@@ -3,9 +3,9 @@ import { type ConfigDrift, type ConfigFormat, KvError, toBase64 } from '@muster/
 import type { CallOptions } from '@muster/kv';
 import { type PlanOptions, startProgress } from '../progress/plan.ts';
 import { type ApplyPlan, ApplyPlanner, type ApplyRequest, planClaims } from './apply.ts';
+import { type Effects, listEffects } from './drafting/effects.ts';
 import { Drafter, type Intent } from './drafts.ts';
 import { type Edit, findRollbackTarget, getLayerOfFile, loadContent, parseFiles } from './edits.ts';
-import { type Effects, listEffects } from './effects.ts';
 import { noSuchLayer, readHistory } from './history.ts';
 import { describeLayer, type LayerId, toLayerId, toLayerKey } from './layer-id.ts';
 import { cut } from './own-store.ts';

@@ -10,7 +10,7 @@ const HEADS_PREFIX = `${CONFIG_STORE_PREFIX}live/heads/`;
 const ENCRYPTED_PREFIXES = [`${CONFIG_STORE_PREFIX}texts/`, CHECK_SECRETS_PREFIX];
 const NAMES_SHOWN = 10;
 
-export type BackupFindings = {
+type BackupFindings = {
   /** Whether the restored cluster will have logins. */
   readonly hasLogins: boolean;
   /** The lines to print before any others. */

@@ -1,12 +1,12 @@
 /** Tells what a dry run would change for the readers of each namespace. */
 import type { ConfigEffect, ConfigRollout } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
-import type { Disclosure } from '../worker/comparisons.ts';
-import { ANSWER_ROOM, divideRoom } from '../worker/room.ts';
-import { type LayerId, toLayerId, toLayerKey } from './layer-id.ts';
-import type { StoreParts } from './parts.ts';
-import type { Version } from './records.ts';
-import type { Draft } from './writer.ts';
+import type { Disclosure } from '../../worker/comparisons.ts';
+import { ANSWER_ROOM, divideRoom } from '../../worker/room.ts';
+import { type LayerId, toLayerId, toLayerKey } from '../layer-id.ts';
+import type { StoreParts } from '../parts.ts';
+import type { Version } from '../records.ts';
+import type { Draft } from '../writer.ts';
 
 export type Effects = Pick<ConfigRollout, 'effects' | 'moreEffects'>;
 

@@ -1,12 +1,12 @@
 /** Refuses a secret that others could read all the same. */
 import { KvError, unless } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
-import type { Content, Edit } from './edits.ts';
-import { readHistory } from './history.ts';
-import { describeLayer, isDefaultLayer, type LayerId, toDefaultLayer, toLayerKey } from './layer-id.ts';
-import { toPlainKey } from './own-store.ts';
-import type { StoreParts } from './parts.ts';
-import type { Version } from './records.ts';
+import type { Content, Edit } from '../edits.ts';
+import { readHistory } from '../history.ts';
+import { describeLayer, isDefaultLayer, type LayerId, toDefaultLayer, toLayerKey } from '../layer-id.ts';
+import { toPlainKey } from '../own-store.ts';
+import type { StoreParts } from '../parts.ts';
+import type { Version } from '../records.ts';
 
 /** `edits` have all layers of a name that becomes a secret, also those that are written again as they are. */
 export async function refuseExposedSecrets(

@@ -1,11 +1,11 @@
 /** Refuses a change after which the layers of a name would not do what their authors mean. */
 import { KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
-import { ConfigMistake, type StackedLayer } from '../values/index.ts';
-import { toLayerId, toLayerKey } from './layer-id.ts';
-import type { StoreParts } from './parts.ts';
-import type { Version } from './records.ts';
-import type { Draft } from './writer.ts';
+import { ConfigMistake, type StackedLayer } from '../../values/index.ts';
+import { toLayerId, toLayerKey } from '../layer-id.ts';
+import type { StoreParts } from '../parts.ts';
+import type { Version } from '../records.ts';
+import type { Draft } from '../writer.ts';
 
 /** One task checks stacks with about this much text, so that it ends well within the worker's limits. */
 const TASK_BYTES = 2 * 1024 * 1024;
