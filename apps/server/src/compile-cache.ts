@@ -1,5 +1,5 @@
 import { lstatSync } from 'node:fs';
-import { enableCompileCache } from 'node:module';
+import nodeModule from 'node:module';
 import { homedir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
 
@@ -16,10 +16,10 @@ export function codeCache({ NODE_COMPILE_CACHE: named, ...env } = process.env): 
   return directory && join(directory, 'code');
 }
 
-/** Enables the compile cache, which speeds up the next start. */
+/** Enables the compile cache, which speeds up the next start. Deno, on which `musterd ctl` runs too, has no such cache. */
 export function useCompileCache(): void {
   const directory = codeCache();
-  if (directory !== undefined) enableCompileCache(directory);
+  if (directory !== undefined) nodeModule.enableCompileCache?.(directory);
 }
 
 function home(): string {

@@ -1,6 +1,6 @@
 /** Runs a member's process, for `muster-server` and `musterd` alike. */
 
-import { flushCompileCache } from 'node:module';
+import nodeModule from 'node:module';
 import { limitBufferPool } from '@muster/daemon/buffer-pool';
 import { failStart, Lifecycle } from '@muster/daemon/lifecycle';
 import { createLogger, type Logger } from '@muster/daemon/logger';
@@ -68,7 +68,7 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
     import('./compose/storage.ts'),
   ]);
   // Flush before serving: it blocks, and a process that is killed would not flush at exit.
-  flushCompileCache();
+  nodeModule.flushCompileCache();
   let leaving: number | undefined;
   const leave = (status: number): void => {
     leaving = status;

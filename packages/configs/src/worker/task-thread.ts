@@ -114,6 +114,7 @@ export class TaskThread {
 }
 
 async function measureUsage(worker: Worker): Promise<{ cpuMs: number; heapMib: number }> {
-  const [cpu, heap] = await Promise.all([worker.cpuUsage(), worker.getHeapStatistics()]);
+  const heap = await worker.getHeapStatistics();
+  const cpu = await worker.cpuUsage();
   return { cpuMs: (cpu.user + cpu.system) / 1000, heapMib: heap.used_heap_size / MIB };
 }

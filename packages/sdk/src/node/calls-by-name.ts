@@ -18,7 +18,7 @@ import type { Off } from '../core/events.ts';
 import { checkEvent } from '../core/options.ts';
 import type { DiscoverOptions } from '../services/service-view.ts';
 import { warnOfDnsLookups } from './calls/dns-warning.ts';
-import { createNameDispatcher, installDispatch } from './calls/global-dispatcher.ts';
+import { acceptOlderUndici, createNameDispatcher, installDispatch } from './calls/global-dispatcher.ts';
 import { isByName, parseService } from './calls/service-names.ts';
 import type { Fetch, LowLevelClient, ServiceView } from './client-types.ts';
 import { CalledServices } from './discovery/called-services.ts';
@@ -192,7 +192,7 @@ export class CallsByName {
     // Host names are lowercase and allow fewer characters than service names.
     const host = /^[a-z0-9._-]+$/.test(name) ? name : 'service';
     const own = `http://${host}.muster`;
-    const dispatch = this.#createDispatch((call) => this.start(name, call, pool));
+    const dispatch = acceptOlderUndici(this.#createDispatch((call) => this.start(name, call, pool)));
     const send = this.#createFetch(
       (request, handler) =>
         parseService(request.origin) === host
