@@ -1,14 +1,20 @@
 /** What protects a survivor's data, without root. `test/stress/drills` runs the commands under systemd. */
+
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { backupStatus, editBackup } from '@muster/disk';
 import { prepareBackup, refuseNewerFiles } from '../../../apps/musterd/src/installer/cluster/backup.ts';
 import { refuseSplit } from '../../../apps/musterd/src/installer/cluster/host.ts';
+import { findRestoredIdentity } from '../../../apps/musterd/src/project/restored-data.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
+import { Child } from '../../support/child.ts';
 import { runDoctor, runMusterd } from '../../support/doctor.ts';
 import { startMuster } from '../../support/muster.ts';
+import { portsInARow } from '../../support/ports.ts';
+import { MUSTERD } from '../../support/programs.ts';
 import { until } from '../../support/until.ts';
 
 test('no member is recovered while another runs, although its settings do not list that one', async (t) => {
@@ -23,6 +29,38 @@ test('no member is recovered while another runs, although its settings do not li
 
   await addedLater.stop('SIGKILL');
   await until(() => refuseSplit(env));
+});
+
+test('plain musterd refuses to pass over a restored backup, and says how to serve it', async (t) => {
+  const cluster = await startMuster(1);
+  t.after(() => cluster.close());
+  const [url] = cluster.endpoints as [string];
+  const cwd = temporaryDirectory('project');
+  await fetch(`${url}/v1/kv/key`, { method: 'PUT', body: 'saved' });
+  for (const verb of ['save', 'restore'])
+    assert.equal(
+      (await runMusterd(['ctl', 'snapshot', verb, 'backup.db'], { MUSTER_ENDPOINTS: url }, cwd)).status,
+      0,
+    );
+
+  const port = await portsInARow(2);
+  const flags = [`--port=${port}`, '--local-proxy=0'];
+  const refused = spawnSync(process.execPath, [MUSTERD, ...flags], {
+    cwd,
+    encoding: 'utf8',
+    timeout: 50_000,
+  });
+  assert.equal(refused.status, 1);
+  const [, remedy = ''] = /serve the backup with musterd (.*), or/.exec(refused.stderr) ?? [];
+
+  const served = new Child(process.execPath, [MUSTERD, ...flags, ...remedy.split(' ')], { cwd });
+  t.after(() => served.stop());
+  await served.ready(async () => assert.match(served.output, /^To stop:/m), 60_000);
+  assert.equal(await (await fetch(`http://127.0.0.1:${port}/v1/kv/key`)).text(), 'saved');
+  await served.stop();
+
+  // From now on the folder is a member's like any other.
+  assert.equal(findRestoredIdentity(cwd), undefined);
 });
 
 test('two of three members are lost after a user was removed', async (t) => {

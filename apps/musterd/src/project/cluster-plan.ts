@@ -1,4 +1,5 @@
 /** Plans a project's members and ports from the flags, the free ports and the previous run. */
+
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { Failure } from '@muster/cli/command-line';
@@ -6,6 +7,7 @@ import { type CommandLine, readCommandLine, scanFlags } from '@muster/server/com
 import { describePortUser, readJson, writeJson } from '../client/project.ts';
 import { freePort } from '../process/ports.ts';
 import { ORIGIN_FIELDS } from '../proxy/options.ts';
+import { refuseRestoredData } from './restored-data.ts';
 
 export const USUAL_PORT = 2379;
 const PORTS_TRIED = 500;
@@ -116,6 +118,7 @@ export async function planCluster(
   lastPort: number | undefined,
 ): Promise<MemberPlan[]> {
   const data = join(directory, 'data');
+  if (!options.ephemeral && !line.given.has('data-dir')) refuseRestoredData(data);
   const portsFile = join(data, 'peer-ports.json');
   // Look for the member's directory, because a refused start leaves the ports file but no member.
   const isFounded = !line.given.has('data-dir') && existsSync(join(data, 'm1'));
