@@ -70,6 +70,26 @@ export async function closeAtOnce() {
 }
 `;
 
+/** Renders a form below an `<Activity>`, in a root of its own. */
+const ACTIVITY = `
+import { MusterProvider, useKey, useService } from '@muster/sdk/react';
+import { Activity, createElement as h } from 'react';
+import { createRoot } from 'react-dom/client';
+import { muster } from './muster.js';
+
+export const renders = [];
+function Tab() {
+  const [title, services] = [useKey('flags/title'), useService('orders')];
+  renders.push({ hasData: Boolean(title.data && services.data), isStale: title.isStale });
+  return renders.at(-1).hasData ? h('input', { 'aria-label': title.data }) : null;
+}
+const root = createRoot(document.body.appendChild(document.createElement('div')));
+
+export function show(mode) {
+  root.render(h(MusterProvider, { client: muster }, h(Activity, { mode }, h(Tab))));
+}
+`;
+
 type Seen = { readonly keys: string[]; readonly instances: number[]; readonly stale: number };
 type Tab = { readonly page: Page; readonly urls: string[]; readonly log: string[]; readonly errors: Error[] };
 
@@ -108,6 +128,7 @@ describe('the React example, with users and tokens of 5 s', { skip: CHROMIUM ===
     const cwd = temporaryDirectory('react');
     cpSync(EXAMPLE, cwd, { recursive: true });
     writeFileSync(join(cwd, 'recorder.js'), RECORDER);
+    writeFileSync(join(cwd, 'activity.js'), ACTIVITY);
     await install(cwd, [await packed(NAMES.sdk)]);
     cluster = await startMuster(3, { flags: ['--bcrypt-cost=4', createTokenSecretFlag()] });
     const { endpoints } = cluster;
@@ -132,6 +153,28 @@ describe('the React example, with users and tokens of 5 s', { skip: CHROMIUM ===
     assert.equal(countOf(tabs[0], /^ws:.*\/v1\/watch$/), 1);
     assert.ok(countOf(tabs[1], /^http:.*\/v1\/watch\?/) >= 4);
     assert.deepEqual(await recorder(tabs[0], 'outsideScope()'), Array(3).fill('PERMISSION_DENIED'));
+  });
+
+  test('keeps the data of hooks below a hidden Activity, as stale, and so the draft of a form', async () => {
+    const { page } = tabs[0];
+    const run = <T>(code: string) =>
+      page.evaluate<T>(`import("/activity.js").then((activity) => activity.${code})`);
+    await writer.kv.put('flags/title', 'Order');
+    await run('show("visible")');
+    await page.getByLabel('Order').fill('half an order');
+    await run('renders.splice(0)');
+
+    await run('show("hidden")');
+    await page.getByLabel('Order').waitFor({ state: 'hidden' });
+    // A subscription ends in the turn of the event loop after its effect.
+    await page.evaluate('new Promise((done) => requestIdleCallback(() => setTimeout(done)))');
+    await writer.kv.put('flags/title', 'Checkout');
+    await run('show("visible")');
+
+    assert.equal(await page.getByLabel('Checkout').inputValue(), 'half an order');
+    const renders = await run<{ hasData: boolean; isStale: boolean }[]>('renders');
+    assert.ok(renders.every(({ hasData }) => hasData));
+    assert.ok(renders.some(({ isStale }) => isStale));
   });
 
   stressTest('misses and repeats no event through a rolling restart', async () => {
