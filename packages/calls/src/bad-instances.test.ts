@@ -68,12 +68,13 @@ for (const type of ['text/event-stream', 'application/grpc'])
       assert.ok(count >= 1 && count <= 10, `${count} calls`);
     });
 
-/** Starts three instances, which answer as `handle` says. */
+/** Starts three instances, or those of `indexes`, which answer as `handle` says. */
 async function startThree(
   t: TestContext,
   handle: (index: number, path: string) => 'answer' | 'cut' | 'crash',
+  indexes = [0, 1, 2],
 ) {
-  const alive = new Set([0, 1, 2]);
+  const alive = new Set(indexes);
   const servers = await Promise.all(
     [...alive].map(async (index) => {
       const server = await listen(t, ({ url = '' }, response) => {
@@ -101,6 +102,29 @@ test('a request that crashes its server leaves one of three instances', async (t
   await assert.rejects(get('/crash'), { code: 'UND_ERR_SOCKET' });
   assert.equal(alive.size, 1);
   await get('/');
+});
+
+test('a request that crashes its server is not repeated at the last instance', async (t) => {
+  const { alive, get } = await startThree(t, (_, path) => (path === '/?a=%' ? 'crash' : 'answer'), [0, 1]);
+  await get('/?a=1');
+  await assert.rejects(get('/?a=%'));
+  assert.equal(alive.size, 1);
+  await get('/');
+});
+
+test('a request that has been answered before is repeated at the last instance', async (t) => {
+  let count = 0;
+  const { alive, get } = await startThree(t, () => (++count === 2 ? 'crash' : 'answer'), [0, 1]);
+  await get('/');
+  await get('/');
+  assert.deepEqual([alive.size, count], [1, 3]);
+});
+
+test('a request whose server has only hung up is repeated at the last instance', async (t) => {
+  const receivers: number[] = [];
+  const { get } = await startThree(t, (index) => (receivers.push(index) === 1 ? 'cut' : 'answer'), [0, 1]);
+  await get('/');
+  assert.deepEqual(receivers, receivers[0] === 0 ? [0, 1] : [1, 0]);
 });
 
 test('requests go past two instances that are known to break connections', async (t) => {

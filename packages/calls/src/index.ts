@@ -1,3 +1,4 @@
+export type { RequestOutline } from './attempt/answered-requests.ts';
 export { type Attempt, BODY_MAX_MS, LONG_MS } from './attempt/attempt.ts';
 export { Call, type CallSpan } from './attempt/call.ts';
 export type { Connections } from './attempt/connections.ts';
@@ -7,6 +8,7 @@ export { type CallOptions, DispatcherCall, isIdempotent } from './attempt/dispat
 export { closeAfterGrace, type DrainListener, STREAMS_MS } from './attempt/drains.ts';
 export { isConnectionLost } from './attempt/failure.ts';
 export { type BodyKind, GRPC_STATUSES, isStreamType } from './attempt/response-progress.ts';
+export type { ServerCheck } from './attempt/server-check.ts';
 export { TRIAL_PACE, TrafficMeter } from './attempt/traffic-meter.ts';
 export { isUndiciTraced } from './attempt/undici-tracers.ts';
 export { closeWebSockets, GOING_AWAY } from './attempt/websockets.ts';

@@ -14,12 +14,14 @@ import {
 } from '@muster/services';
 // Bun replaces the bare name `undici` with a module of its own, whose dispatchers lack their methods.
 import { Dispatcher } from 'undici/index.js';
+import { AnsweredRequests } from './attempt/answered-requests.ts';
 import type { Call, Upstream } from './attempt/call.ts';
 import { type CallClock, ConnectTimer } from './attempt/connect-timer.ts';
 import { type ConnectionOptions, Connections } from './attempt/connections.ts';
 import { type CallOptions, DispatcherCall } from './attempt/dispatcher-call.ts';
 import { Drains } from './attempt/drains.ts';
 import { RetryBudget } from './attempt/retry-budget.ts';
+import type { ServerCheck } from './attempt/server-check.ts';
 import { StillCalledInstances } from './attempt/still-called.ts';
 import { TrackedCall } from './attempt/tracked-call.ts';
 import type { TrafficMeter } from './attempt/traffic-meter.ts';
@@ -54,6 +56,8 @@ export type ServicePoolOptions = ConnectionOptions & {
   readonly refresh?: (done: () => void) => boolean;
   /** Lets a call that has reached nobody wait for an instance that is starting or may be restarting. */
   readonly waits?: boolean;
+  /** Returns the check of a local instance's server, if it can have one. It lasts as long as the instance's registration. */
+  readonly checkServer?: (instance: Instance) => ServerCheck | undefined;
   /** Counts the attempts for a report to the registry. */
   readonly meter?: TrafficMeter | undefined;
   /** Replaces the connections for load probes. */
@@ -78,6 +82,7 @@ export class ServicePool extends Dispatcher implements Upstream {
   readonly connectTimer: ConnectTimer;
   readonly waitQueue: WaitQueue;
   readonly drains: Drains;
+  readonly answered = new AnsweredRequests();
   readonly meter: TrafficMeter | undefined;
   readonly protocols = new RegisteredProtocols();
   readonly closed = new Listeners<void>();
@@ -90,6 +95,8 @@ export class ServicePool extends Dispatcher implements Upstream {
   readonly #probes: LoadProbes;
   /** The connection pools, by instance identity. */
   readonly #connections = new Map<string, Connections>();
+  /** The checks of the instances that have been called. */
+  readonly #checks = new Map<Target, ServerCheck | undefined>();
   readonly #protocolGuess = { isHttp2: false };
   readonly #off: Off;
   /** The calls that wait for a refresh. The list is `undefined` while no refresh is running. */
@@ -364,6 +371,22 @@ export class ServicePool extends Dispatcher implements Upstream {
     if (result.status === 'refused') this.#source.reportConnectionRefused?.(target.instance);
   }
 
+  getServerCheck(target: Target): ServerCheck | undefined {
+    // An expired instance confirms to the source instead.
+    if (target.isRemote || target.instance.suspect || !this.#isCurrent(target)) return undefined;
+    if (!this.#checks.has(target)) this.#checks.set(target, this.#options.checkServer?.(target.instance));
+    return this.#checks.get(target);
+  }
+
+  #isCurrent(target: Target): boolean {
+    return !this.#isClosed && this.#balancer.has(target);
+  }
+
+  #dropCheck(target: Target): void {
+    this.#checks.get(target)?.release();
+    this.#checks.delete(target);
+  }
+
   getConnections(target: Target): Connections {
     const { instance, identity } = target;
     const known = this.#connections.get(identity);
@@ -375,8 +398,8 @@ export class ServicePool extends Dispatcher implements Upstream {
     this.#disconnect(identity);
     try {
       const opened = new Connections(instance, this.#options, this.#protocolGuess);
-      // A retry may come after `close`, and nothing would give up its share of the connections later.
-      if (this.#isClosed) opened.close();
+      // A retry may come after `close` or a removal, and nothing would give up its share of the connections later.
+      if (!this.#isCurrent(target)) opened.close();
       else this.#connections.set(identity, opened);
       return opened;
     } catch (error) {
@@ -396,6 +419,7 @@ export class ServicePool extends Dispatcher implements Upstream {
     this.connectTimer.close();
     this.closed.emit();
     for (const identity of this.#connections.keys()) this.#disconnect(identity);
+    for (const target of this.#checks.keys()) this.#dropCheck(target);
     await this.#source.close();
   }
 
@@ -427,7 +451,11 @@ export class ServicePool extends Dispatcher implements Upstream {
   }
 
   #setInstance(instance: Instance): void {
-    const before = this.#balancer.get(instanceIdentity(instance))?.instance;
+    const target = this.#balancer.get(instanceIdentity(instance));
+    const before = target?.instance;
+    if (target && !isSameRegistration(target.instance, instance)) this.#dropCheck(target);
+    // A server that shuts down must not wait for the connection of its check.
+    else if (target && isIdle(instance)) this.#checks.get(target)?.release();
     this.protocols.update(before, instance);
     this.#balancer.set(instance);
     this.waitQueue.setInstance(instance, before);
@@ -442,6 +470,7 @@ export class ServicePool extends Dispatcher implements Upstream {
     const identity = instanceIdentity(removal.instance);
     const target = this.#balancer.get(identity);
     if (target) this.#stillCalled.delete(target);
+    if (target) this.#dropCheck(target);
     this.protocols.update(target?.instance, undefined);
     this.#balancer.delete(identity);
     this.waitQueue.removeInstance(removal);
@@ -474,6 +503,10 @@ function findLoggedIn({ dedicated, visit }: Partial<Call>, subset: Subset | unde
 
   return subset?.includes(target.instance) === false ? undefined : target;
 }
+
+/** Another lease or URL may belong to another program. */
+const isSameRegistration = (a: Instance, b: Instance) =>
+  a.leaseId === b.leaseId && a.url === b.url && !b.suspect;
 
 const toDown = (instance: Instance): Instance => ({ ...instance, status: 'down' });
 /** The connections to such an instance are drained, unless it serves again meanwhile. */

@@ -12,4 +12,5 @@ export {
   probeTcp,
   type Verdict,
 } from './health-probes.ts';
+export { ServerConfirmation } from './server-confirmation.ts';
 export { createTcpProbe } from './tcp-probe.ts';

@@ -174,7 +174,8 @@ for (const client of VERSIONS) {
         ] as const) {
           const name = `${method}-${client.length}-${instance.length}`.toLowerCase();
           let calls = 0;
-          for (const _ of [1, 2]) {
+          // The last instance would be spared.
+          for (const _ of [1, 2, 3]) {
             const { kill } = await addInstance(
               stage.muster,
               name,

@@ -27,6 +27,7 @@ function isLeftOutAfter(code: string, name = 'Error'): boolean {
     declines: () => false,
     tryNext: () => false,
     settled() {},
+    answered() {},
   };
   new Attempt(
     { clock, drains: new Drains(clock), record: balancer.record.bind(balancer), recordHead() {} },

@@ -43,6 +43,7 @@ type ParentCall = Pick<
   | 'isBodyWhole'
   | 'connected'
   | 'declines'
+  | 'answered'
   | 'tryNext'
   | 'settled'
 >;
@@ -53,7 +54,8 @@ type Service = Pick<Upstream, 'clock' | 'drains' | 'record' | 'recordHead' | 'me
 /** An attempt sends one request to one instance, and reports its status to the balancer, the meter and the span. */
 export class Attempt {
   readonly target: Target;
-  readonly connections: Connections;
+  /** The call replaces these if they are closed before the request is transmitted. */
+  connections: Connections;
   readonly sinceMs: number;
   readonly isHttp2: boolean;
   /** Whether the instance broke connections before this request. If it breaks this connection too, the request is not the cause. */
@@ -136,6 +138,7 @@ export class Attempt {
 
     this.#hasBegun = status < 500 && this.#state !== 'misdirected';
     if (this.#hasBegun) {
+      this.#call.answered();
       this.#call.kind.operation.addLatency(response.latencyMs);
       this.#service.recordHead(this.target, this.#call.kind, nowMs);
     } else this.#record(status < 500 ? 'refused' : String(status), nowMs);

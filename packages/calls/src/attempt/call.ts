@@ -1,3 +1,4 @@
+import { AsyncResource } from 'node:async_hooks';
 import { assert } from '@muster/base';
 import type { Instance } from '@muster/contract';
 import { getErrorCode, MusterError, type Off, toMusterError } from '@muster/contract/client';
@@ -12,6 +13,7 @@ import type { RoutedRequest } from '../route/route.ts';
 import type { Session } from '../route/session.ts';
 import type { Visit } from '../route/visit.ts';
 import type { RawHeaders } from '../transport/headers.ts';
+import type { AnsweredRequests, RequestOutline } from './answered-requests.ts';
 import { Attempt } from './attempt.ts';
 import type { CallClock, ConnectTimer, Wait } from './connect-timer.ts';
 import type { Connections } from './connections.ts';
@@ -21,6 +23,7 @@ import type { DrainListener, Drains } from './drains.ts';
 import { isConnectionFull, isConnectionLost, type Retry } from './failure.ts';
 import { isAssetMissing, isFingerprinted } from './pages.ts';
 import type { RetryBudget } from './retry-budget.ts';
+import type { ServerCheck } from './server-check.ts';
 import type { TrafficMeter } from './traffic-meter.ts';
 import type { InstanceWait, WaitQueue } from './wait-queue.ts';
 
@@ -45,10 +48,12 @@ export type Upstream = Pick<Balancer, 'record' | 'recordHead'> & {
   readonly connectTimer: ConnectTimer;
   readonly waitQueue: WaitQueue;
   readonly drains: Drains;
+  readonly answered: AnsweredRequests;
   choose(options: ChoiceOptions): Target | undefined;
   /** Chooses a local instance whose version has not been tried, if the rules name versions. `own` is the subset of the call's route. */
   chooseOtherVersion(scheme: Scheme, own: Subset | undefined, tried: readonly Target[]): Target | undefined;
   getConnections(target: Target): Connections;
+  getServerCheck(target: Target): ServerCheck | undefined;
   /** See `ServicePool.refresh`. */
   refresh(resume?: () => void): boolean;
 };
@@ -119,6 +124,8 @@ export abstract class Call implements RoutedRequest {
   #attempts: readonly Attempt[] = NONE;
   #retries = 0;
   #crashes = 0;
+  /** A request that may have crashed an instance must not reach the last one. The crash is `seen` once that instance takes no connection. */
+  #crash: 'suspected' | 'seen' | undefined;
   #ejectedTried = 0;
   #onlyRemote = false;
   /** How far the search of other versions for a missing asset has got. */
@@ -149,6 +156,8 @@ export abstract class Call implements RoutedRequest {
     return false;
   }
   protected abstract get isIdempotent(): boolean;
+  /** It is `undefined` if the request has more than its outline shows. */
+  protected abstract get outline(): RequestOutline | undefined;
   /** Returns a header as the caller gave it. */
   protected abstract readHeader(name: string): string | undefined;
   /** Sends the request to `path` of one instance, and reports the request's progress to `attempt`. */
@@ -235,12 +244,36 @@ export abstract class Call implements RoutedRequest {
     this.#attempts = append(this.#attempts, attempt);
     this.#endWait();
     if (this.isBodyWhole) this.#wait = this.#service.connectTimer.start(this, attempt.sinceMs);
-    this.transmit(attempt, path);
+
+    const check = this.#service.getServerCheck(target);
+    if (!check || check.admit()) return this.transmit(attempt, path);
+    this.prepareToWait();
+    // Tracers look for a request's parent in the context in which it is sent.
+    check.wait(AsyncResource.bind((error?: Error) => this.#transmitAfterCheck(attempt, path, error)));
+  }
+
+  /** The check of a server is a part of connecting to it, and fails in the same ways. */
+  #transmitAfterCheck(attempt: Attempt, path: string, refusal: Error | undefined): void {
+    try {
+      if (refusal) throw refusal;
+      // This throws, because another attempt has the request and its body by now.
+      if (!this.#attempts.includes(attempt)) attempt.connected();
+      if (attempt.connections.isClosed) attempt.connections = this.#service.getConnections(attempt.target);
+      this.transmit(attempt, path);
+    } catch (error) {
+      if (!attempt.failed(error, false, false)) this.fail(error as Error);
+    }
+  }
+
+  /** Called when an instance has begun a response that is no server error. */
+  answered(): void {
+    const { outline } = this;
+    if (outline) this.#service.answered.add(outline);
   }
 
   /** Called when an attempt has a connection. Returns whether it may send the request. */
   connected(attempt: Attempt): boolean {
-    if (!this.#attempts.includes(attempt)) return false;
+    if (!this.#attempts.includes(attempt) || this.#acquits(attempt)) return false;
     this.#endWait();
     this.#service.waitQueue.endOutage();
     this.span?.goesTo(attempt.target.instance);
@@ -288,6 +321,8 @@ export abstract class Call implements RoutedRequest {
       this.#send(failed.target);
       return true;
     }
+
+    if (this.#crash && failed.target === this.#hungUp) this.#crash = 'seen';
 
     const wasRefused = retry !== 'sent' && REFUSALS.includes(getErrorCode(error));
     if (wasRefused && !failed.target.instance.suspect) this.#refused = append(this.#refused, failed.target);
@@ -339,6 +374,8 @@ export abstract class Call implements RoutedRequest {
   }
 
   #repeatAfterPause(failed: Attempt, error: Error): void {
+    if (!failed.wasCutOff && isConnectionLost(error)) this.#suspectCrash();
+
     // A healthy instance that only needs a new connection is a better choice than a draining or critical instance.
     const needsNewConnection = isConnectionLost(error) || isConnectionFull(error);
     if (!failed.wasCutOff && needsNewConnection && !this.#hasServingLeft(failed.target)) {
@@ -347,6 +384,32 @@ export abstract class Call implements RoutedRequest {
     }
 
     this.#service.clock.schedule(RETRY_PAUSE_MS, () => this.#goOn(true, error) || this.#giveUp(error));
+  }
+
+  #suspectCrash(): void {
+    const { outline } = this;
+    const wasAnswered = outline !== undefined && this.#service.answered.has(outline);
+    if (!wasAnswered && this.#hasOtherInstance()) this.#crash ??= 'suspected';
+  }
+
+  /** An instance that takes a new connection has not crashed, so the request goes to the one that was spared. A session stays with its issuer. */
+  #acquits({ target }: Attempt): boolean {
+    if (this.#crash !== 'suspected' || target !== this.#hungUp) return false;
+
+    this.#crash = undefined;
+    return target.hash !== this.session?.issuer && this.#hasOtherInstance();
+  }
+
+  /** Whether an instance may be working that the request has not tried, and that is not `besides`. */
+  #hasOtherInstance(...besides: Target[]): boolean {
+    const not = [...this.#tried, ...(this.#hungUp ? [this.#hungUp] : []), ...besides];
+    for (let looked = 0; looked < EJECTED_TRIED_MAX; looked++) {
+      const other = this.#service.choose({ scheme: this.scheme, subset: this.#subset, not });
+      if (!other || !isServing(other.instance)) break;
+      if (!other.wasEjected) return true;
+      not.push(other);
+    }
+    return false;
   }
 
   /** Returns whether the request is on its way to an instance, or waits for the source to report further instances. */
@@ -505,9 +568,16 @@ export abstract class Call implements RoutedRequest {
 
   #next(): Target | undefined {
     if (this.isBodyLost) return undefined;
-    const next = this.#choose(this.#onlyRemote);
+    const next = this.#spareLast(this.#choose(this.#onlyRemote));
     const mayTryEjected = this.#ejectedTried < EJECTED_TRIED_MAX;
     return mayTryEjected || !next?.isEjected(this.#service.clock.nowMs()) ? next : undefined;
+  }
+
+  /** In place of the last instance, returns the one that has hung up. It shows by a new connection whether it has crashed. */
+  #spareLast(next: Target | undefined): Target | undefined {
+    const hungUp = this.#hungUp;
+    if (!next || !this.#crash || next === hungUp || this.#hasOtherInstance(next)) return next;
+    return hungUp && !this.#tried.includes(hungUp) && !this.#onlyRemote ? hungUp : undefined;
   }
 }
 

@@ -7,6 +7,7 @@ import { dispatchWithNode, needsNode, type ProxyOptions } from '../transport/nod
 import { RelayedBody } from '../transport/relayed-body.ts';
 import { ReplayableBody } from '../transport/replayable-body.ts';
 import { dispatchOverTcp } from '../transport/tcp-pool.ts';
+import type { RequestOutline } from './answered-requests.ts';
 import type { Attempt } from './attempt.ts';
 import { Call } from './call.ts';
 import { DECODING, type Decoded } from './decompression-errors.ts';
@@ -181,6 +182,14 @@ export class DispatcherCall extends Call {
   override settled(): void {
     super.settled();
     this.#body.release();
+  }
+
+  protected get outline(): RequestOutline | undefined {
+    const { body, query } = this.#options;
+    // The last value differs with the instance.
+    return body || query
+      ? undefined
+      : { method: this.method, path: this.path, headers: this.#headers.slice(0, -1) };
   }
 
   get hasBodyFailed(): boolean {

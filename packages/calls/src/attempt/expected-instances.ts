@@ -12,6 +12,8 @@ export const PHASE_MS = {
   restarting: 60_000,
   /** The instance has expired, and has been asked whether it still runs. */
   confirming: CONFIRMATION_MS,
+  /** The instance has expired, and holds the question without an answer. A call that had reached it would wait as long for a response. */
+  silent: 300_000,
 } as const;
 type Phase = keyof typeof PHASE_MS;
 
@@ -24,7 +26,8 @@ type Expected = {
 
 const NEVER = Number.NEGATIVE_INFINITY;
 
-function findPhase({ status, url, health, weight, unconfirmed }: Instance): Phase | undefined {
+function findPhase({ status, url, health, weight, unconfirmed, silent }: Instance): Phase | undefined {
+  if (silent) return 'silent';
   if (unconfirmed) return 'confirming';
   if (status === 'starting') return url === undefined && health !== 'critical' ? 'announced' : 'checking';
   if (status === 'draining' && (weight === 0 || url === undefined)) return 'restarting';

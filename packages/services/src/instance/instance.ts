@@ -4,12 +4,13 @@ import type { Instance as RegisteredInstance } from '@muster/contract';
 /**
  * An instance to choose from. It is `suspect` if its registration has expired although it may still run. A suspect that is `trusted`
  * gets its usual share of calls, and any other suspect is a last resort. An `unconfirmed` suspect gets no call, because another
- * program may have its address. Calls wait a moment for its confirmation.
+ * program may have its address. Calls wait a moment for its confirmation, and longer while it is `silent` on an open connection.
  */
 export type Instance = RegisteredInstance & {
   readonly suspect?: true;
   readonly trusted?: true;
   readonly unconfirmed?: true;
+  readonly silent?: true;
 };
 
 /** The result is unique because no part can contain a slash. */

@@ -67,7 +67,8 @@ export const PRIORITIES = [
 export type Priority = (typeof PRIORITIES)[number];
 
 /** Returns why an instance cannot be called even as a last resort, or `undefined` if it can. */
-export function explainExclusion({ status, weight, url }: Instance): string | undefined {
+export function explainExclusion({ status, weight, url, silent }: Instance): string | undefined {
+  if (silent) return 'it has expired in the registry, and does not answer';
   if (status !== 'up' && status !== 'draining') return `its status is ${status}`;
   if (weight <= 0) return 'its weight is 0';
   if (url === undefined) return 'it has no url';

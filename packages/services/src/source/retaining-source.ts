@@ -84,12 +84,16 @@ export class RetainingSource implements Source {
     this.#off = source.on('change', (change) => this.#onChange(change));
   }
 
-  /** The registered instances, and then the suspects. */
+  /** The registered instances, and then the suspects, including the silent ones. */
   get all(): readonly Instance[] {
-    return [...this.#source.all, ...this.suspects];
+    return [...this.#source.all, ...this.#listRetained()];
   }
 
   get suspects(): readonly Instance[] {
+    return this.#listRetained().filter(({ silent }) => !silent);
+  }
+
+  #listRetained(): Instance[] {
     return [...this.#retained.values()].filter(isListed).map(({ instance }) => instance);
   }
 
@@ -403,10 +407,11 @@ function stop({ standing, cancel }: Retained): void {
 }
 
 function toSuspect(
-  { trusted: _, unconfirmed: __, ...instance }: Instance,
+  { trusted: _, unconfirmed: __, silent: ___, ...instance }: Instance,
   { state }: Standing,
   isTrusted: boolean,
 ): Instance {
+  if (state === 'silent') return { ...instance, suspect: true, unconfirmed: true, silent: true };
   if (state !== 'valid') return { ...instance, suspect: true, unconfirmed: true };
   return { ...instance, suspect: true, ...(isTrusted && { trusted: true }) };
 }

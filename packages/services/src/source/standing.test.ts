@@ -27,12 +27,22 @@ test('a confirmation counts until its connection breaks, however often that happ
   }
 });
 
-test('an instance that is slow to answer is not waited for, but counts once it has answered', () => {
+test('an instance that is slow to answer is silent, and counts once it has answered', () => {
   const { clock, standing, answer } = setup(0);
   clock.advance(CONFIRMATION_MS);
-  assert.equal(standing.state, 'overdue');
+  assert.equal(standing.state, 'silent');
   answer(true);
   assert.equal(standing.state, 'valid');
+});
+
+test('nobody waits for an instance that has failed a question, early or late', () => {
+  for (const afterMs of [0, CONFIRMATION_MS]) {
+    const { clock, standing, answer } = setup(0);
+    clock.advance(afterMs);
+    answer(false);
+    clock.advance(CONFIRMATION_MS);
+    assert.equal(standing.state, 'overdue');
+  }
 });
 
 for (const confirmsBriefly of [false, true]) {

@@ -14,10 +14,11 @@ export type Confirm = (url: string, name: string, report: (isConfirmed: boolean)
 /**
  * - `valid`: the instance's lease has not run out yet, or the connection on which the instance has confirmed is unbroken.
  * - `awaited`: the instance has just been asked, so calls wait for its answer.
- * - `overdue`: it is still being asked, but nobody waits for it.
+ * - `silent`: its first question is still open, as it is while the process computes. Only calls can afford to wait for that.
+ * - `overdue`: it has failed a question and is still being asked, but nobody waits for it.
  * - `denied`: it is not asked any more.
  */
-type StandingState = 'valid' | 'awaited' | 'overdue' | 'denied';
+type StandingState = 'valid' | 'awaited' | 'silent' | 'overdue' | 'denied';
 
 /** An answer is awaited for this long. */
 export const CONFIRMATION_MS = 1_000;
@@ -84,7 +85,7 @@ export class Standing {
   #await(): void {
     this.state = 'awaited';
     this.#patience = this.#options.clock.schedule(CONFIRMATION_MS, () => {
-      this.state = 'overdue';
+      this.state = this.#failures === 0 ? 'silent' : 'overdue';
       this.#options.onChange();
     });
   }
@@ -117,6 +118,7 @@ export class Standing {
     }
 
     if (wasValid) this.#await();
+    else if (this.state === 'silent') this.state = 'overdue';
     this.#pause = clock.schedule(pauseMs, () => this.#ask());
   }
 }

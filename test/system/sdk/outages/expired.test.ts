@@ -162,6 +162,31 @@ test('a program under `musterd run` keeps its calls without the registry, until 
   await untilKept(view, 0);
 });
 
+test('a call waits for the only instance, which has expired because it computes', async (t) => {
+  const { member, client } = await rig(t);
+  // Reading its input blocks the process until the test lets it go on.
+  const program = `
+    import { readSync } from 'node:fs';
+    import { createServer } from 'node:http';
+    import { connect } from '@muster/sdk';
+    const server = createServer(({ url }, response) => {
+      if (url === '/compute') readSync(0, Buffer.alloc(1));
+      response.end(url);
+    }).listen(0, '127.0.0.1');
+    await connect({ endpoints: '${member.clientUrl}' }).services.register({ name: 'orders', server, ttl: '2s' });`;
+  const child = spawn(process.execPath, ['--input-type=module', '-e', program], { cwd: import.meta.dirname });
+  t.after(() => child.kill('SIGKILL'));
+  const view = await client().services.discover('orders');
+  await until(() => view.all.length === 1);
+
+  const first = count(1, () => view.fetch('/compute'));
+  await until(() => /does not answer/.test(view.explain().instances[0]?.why ?? ''));
+  assert.throws(() => view.pick(), { code: 'NO_INSTANCE' });
+  const second = count(1, () => view.fetch('/other', { method: 'POST' }));
+  child.stdin.write('.');
+  assert.deepEqual(await Promise.all([first, second]), [{ '/compute': 1 }, { '/other': 1 }]);
+});
+
 test('calls go on when the registry comes back empty', async (t) => {
   const { rest, listen, client, member, startEmpty } = await rig(t);
   for (const id of ['a', 'b']) {

@@ -1,13 +1,15 @@
 /** Another service has the port of an instance that has died. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import type { RequestListener } from 'node:http';
+import { type RequestListener, request as requestWithNode } from 'node:http';
+import type { Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { request } from 'undici';
 import { WebSocketServer } from 'ws';
 import { until } from '../../../support/until.ts';
-import { count, kill, portOf, rig } from './rig.ts';
+import { count, kill, portOf, rig, vanish } from './rig.ts';
 
 const ORDERS = 'http://orders.muster/';
 
@@ -68,6 +70,49 @@ test('an expired instance is dropped when another service takes its port', async
   await instance('heir', { name: 'billing', at: port });
   assert.deepEqual(await count(3, () => view.fetch('/')), { NO_INSTANCE: 3 });
   assert.deepEqual(view.explain().instances, []);
+});
+
+test("a program that takes a killed instance's port gets no call, although the instance is still listed", async (t) => {
+  const { instance, client, listen } = await rig(t);
+  const { server, port } = await instance('a', { ttl: '10m' });
+  const muster = client();
+  const [init, seen] = [{ method: 'POST', headers: { authorization: 'Bearer secret' } }, [] as unknown[]];
+  const pay = () => muster.fetch(ORDERS, { ...init, body: 'card' });
+  const payWithAgent = () =>
+    new Promise<string>((resolve, reject) =>
+      requestWithNode(ORDERS, { ...init, agent: muster.agent }, (response) => resolve(text(response)))
+        .on('error', reject)
+        .end('card'),
+    );
+  // The server's connections are that of the calls, and that on which it has confirmed.
+  const sockets: Socket[] = [];
+  server.on('connection', (socket) => sockets.push(socket));
+  assert.deepEqual(await count(1, pay), { a: 1 });
+  await until(() => sockets.filter(({ bytesWritten }) => bytesWritten > 0).length === 2);
+  assert.deepEqual(await count(1, pay), { a: 1 });
+
+  await vanish(server);
+  const stranger = await listen(({ headers }, response) => response.end(`${seen.push(headers)}`), port);
+  let questions = 0;
+  stranger.on('connection', () => questions++);
+  await instance('unrelated', { name: 'billing' });
+  const waiting = [count(1, pay), payWithAgent()];
+  await until(() => questions > 0);
+  await instance('b');
+  assert.deepEqual(await Promise.all(waiting), [{ b: 1 }, 'b']);
+  assert.deepEqual(seen, []);
+});
+
+test('the next server of the same service at that port gets calls while the registry is away', async (t) => {
+  const { instance, client, listen, relayed, relayUrl, cut } = await rig(t);
+  const { server, port } = await instance('a', { ttl: '10m' });
+  const muster = client({ endpoints: relayUrl });
+  assert.deepEqual(await count(3, () => muster.fetch(ORDERS)), { a: 3 });
+  cut();
+  await vanish(server);
+  const next = await listen((_, response) => response.end('next'), port);
+  relayed.services.register({ name: 'orders', server: next, shutdown: false }).catch(() => {});
+  assert.deepEqual(await count(3, () => muster.fetch(ORDERS)), { next: 3 });
 });
 
 test('one server answers to all its names', async (t) => {

@@ -64,6 +64,8 @@ export const FAILURE_EXCUSES: Excuses<Facts> = {
   'repeated-twice': ({ call }) => listBreaks(call).length > LIMITS.repeats,
   'suspected-of-crashes': ({ call }) =>
     isLost(call) && listBreaks(call).filter(({ wasBreaking }) => !wasBreaking).length >= LIMITS.crashes,
+  'last-instance': (it) =>
+    listBreaks(it.call).some(({ wasBreaking }) => !wasBreaking) && listAlwaysHealthy(it).length <= 1,
   'retry-budget': ({ call, budgetSpent }) => isLost(call) && budgetSpent >= LIMITS.budget.most - 1,
   'no-time-to-repeat': ({ call, nowMs }) => {
     const brokeAtMs = listBreaks(call).at(-1)?.brokeAtMs ?? Number.NEGATIVE_INFINITY;

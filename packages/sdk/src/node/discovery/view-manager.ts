@@ -2,14 +2,17 @@ import type { Chance } from '@muster/base';
 import {
   type OpenProbeConnection,
   openProbeConnection,
+  qualifyName,
+  type ServerCheck,
   ServicePool,
   type ServicePoolOptions,
 } from '@muster/calls';
 import { DEFAULT_NAMESPACE, isPrefixPattern, type Routing } from '@muster/contract';
-import { confirm, createTcpProbe } from '@muster/probes';
+import { confirm, createTcpProbe, ServerConfirmation } from '@muster/probes';
 import {
   checkValues,
   INSTANCE_FILTERS,
+  type Instance,
   instanceMatcher,
   PATTERN_FIELDS,
   RetainingSource,
@@ -70,6 +73,7 @@ export class ViewManager {
       clock: nodeClock,
       describeEmpty: createEmptyDescriber(restClient),
       openProbeConnection: openUntraced,
+      checkServer: (instance) => checkServer(instance, options.namespace),
     };
     this.#memberCheck = new MemberCheck(options.connection, nodeClock);
     if (options.reportTraffic) this.reporter = TrafficReporter.of(options.connection, options.namespace);
@@ -240,6 +244,21 @@ const openUntraced: OpenProbeConnection = (...how) => {
   const { ask, close } = openProbeConnection(...how);
   return { ask: () => suppressed(ask), close };
 };
+
+/** A server that answers load probes is most likely the SDK's, and can confirm. Others are spared the question, and a certificate needs none. */
+function checkServer(
+  { url = '', service, loadProbes }: Instance,
+  namespace: string | undefined,
+): ServerCheck | undefined {
+  if (!loadProbes || !/^http:/i.test(url)) return undefined;
+
+  const confirmation = new ServerConfirmation(url, qualifyName(namespace, service), suppressedAtStart);
+  return {
+    admit: () => areSocketsMocked() || confirmation.admit(),
+    wait: (resume) => confirmation.wait(resume),
+    release: () => confirmation.release(),
+  };
+}
 
 /** A stale view is being brought up to date already, unless it was refused: its next attempt may then wait at a member that hangs. */
 export function isCatchingUp({ stale, error }: Pick<View, 'stale' | 'error'>): boolean {

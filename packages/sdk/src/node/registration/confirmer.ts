@@ -1,4 +1,5 @@
 /** Confirms to callers that an instance which has expired is still at its address. `confirm` of `@muster/probes` asks. */
+
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { Server as HttpServer, type IncomingMessage } from 'node:http';
@@ -9,12 +10,11 @@ import type { Off } from '@muster/contract/client';
 import { formatConfirmation, formatQuestion, QUESTION_HEADER } from '@muster/probes';
 import type { RegistrationState } from '../../services/registration-session.ts';
 import { interceptRequests } from '../process/private-names.ts';
+import { KEEP_ALIVE_MS } from './misdirected.ts';
 
 /** An owner's port closes a connection that has not brought its question in this time. */
 const QUESTION_MS = 5_000;
 const CONNECTIONS_MAX = 20_000;
-/** The connection of a caller whose host has vanished is noticed after this time. */
-const KEEP_ALIVE_MS = 60_000;
 
 /** The confirmers that answer at one place, by their questions. */
 type Confirmers = Map<string, Confirmer>;

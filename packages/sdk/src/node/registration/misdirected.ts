@@ -1,11 +1,18 @@
 /**
  * Keeps a call from reaching another service that has inherited an instance's port. The call names its service, and a
- * registered server without that name responds with 421 Misdirected Request (RFC 9110, 15.5.20).
+ * registered server without that name responds with 421 Misdirected Request (RFC 9110, 15.5.20). Other programs would not, so
+ * a server also confirms its names to callers, who notice when it no longer does.
  */
-import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
+
+import { type IncomingHttpHeaders, type IncomingMessage, Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { HOST_PARAMETER, MISDIRECTED, SERVICE_HEADER } from '@muster/calls';
+import { formatConfirmation, QUESTION_HEADER } from '@muster/probes';
 import { runInLane } from '../process/lane-context.ts';
+import { interceptRequests } from '../process/private-names.ts';
+
+/** The connection of a caller whose host has vanished is noticed after this time. */
+export const KEEP_ALIVE_MS = 60_000;
 
 /** What a server is registered as. */
 export type Served = {
@@ -34,11 +41,28 @@ export function isMisdirected(
   if (typeof value !== 'string') return false;
   const at = value.indexOf('@');
   const name = value.slice(0, at);
-  if (own.names.has(name) || served.get(process)?.names.get(name)) return false;
+  if (isServed(name, own)) return false;
   const [address = '', host = address] = value.slice(at + 1).split(HOST_PARAMETER);
   const given = /:(\d+)$/.exec(address)?.[1];
   const ports = given ? [Number(given)] : [80, 443];
   return host === headers.host && ports.some((port) => port === localPort || own.ports.has(port));
+}
+
+const isServed = (name: string, own: Served): boolean =>
+  own.names.has(name) || Boolean(served.get(process)?.names.get(name));
+
+/** Makes a server confirm the names that it accepts calls for, whatever the status of its registrations. `ServerConfirmation` asks. */
+function confirmNames(server: Server, own: Served): void {
+  const answer = ({ method, headers, socket }: IncomingMessage): boolean => {
+    const name = headers[QUESTION_HEADER];
+    if (method !== 'OPTIONS' || typeof name !== 'string' || !isServed(name, own)) return false;
+
+    // A caller asks only once on a connection, which it closes when it has no more calls.
+    if (socket.bytesWritten > 0) socket.destroy();
+    else socket.unref().setTimeout(0).setKeepAlive(true, KEEP_ALIVE_MS).write(formatConfirmation(name));
+    return true;
+  };
+  server.on('connection', (socket: Socket) => interceptRequests(socket, answer));
 }
 
 /**
@@ -56,6 +80,7 @@ export function serveName(
     own = { names: new Map(), ports: new Set() };
     served.set(server ?? process, own);
     if (server) refuseOthers(server as Emitter, own);
+    if (server instanceof Server) confirmNames(server, own);
   }
   const { names, ports } = own;
   names.set(name, (names.get(name) ?? 0) + 1);

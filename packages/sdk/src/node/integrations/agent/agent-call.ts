@@ -7,6 +7,7 @@ import {
   isConnectionLost,
   isIdempotent,
   logsInConnection,
+  type RequestOutline,
   readHeader,
   type Scheme,
 } from '@muster/calls';
@@ -159,6 +160,14 @@ export class AgentCall extends Call {
   #stopWaiting(): void {
     this.#isWaiting = false;
     clearTimeout(this.#timeout);
+  }
+
+  protected get outline(): RequestOutline {
+    return {
+      method: this.method,
+      path: this.path,
+      headers: [this.#options.headers, this.#original.getHeaders()],
+    };
   }
 
   get isBodyWhole(): boolean {
