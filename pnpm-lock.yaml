@@ -491,13 +491,12 @@ importers:
       '@muster/registry':
         specifier: workspace:*
         version: link:../registry
-      pino:
-        specifier: ^10.4.0
-        version: 10.4.0
-    devDependencies:
       '@muster/services':
         specifier: workspace:*
         version: link:../services
+      pino:
+        specifier: ^10.4.0
+        version: 10.4.0
 
   packages/disk:
     dependencies:

@@ -1736,7 +1736,7 @@ paths:
             { type: array, items: { $ref: "#/components/schemas/EventType" }, minItems: 1, maxItems: 16 }
         - name: byOperator
           in: query
-          description: Only overrides, rules, rollouts, configurations, and the removals and registrations that have an author.
+          description: Only overrides, rules, rollouts, configurations, changes of access, restores, and whatever else a person has done.
           schema: { type: boolean, default: false }
         - name: since
           in: query
@@ -4330,11 +4330,17 @@ components:
           rules,
           rollout,
           sync,
+          secret,
+          access,
+          backup,
+          restore,
           gap,
         ]
       description: |
         `status` is a change of the status that the owner declares, and `updated` one of its url, version, zone or weight.
         `sync` is a change of the state of an origin.
+        `secret` is a read of a secret or its refusal, and `access` a change of users or roles. Only admins get these and `backup`.
+        `restore` says that the store was restored or recovered.
         `gap` says that events are missing, because the store was compacted while no server was recording.
     Event:
       type: object
@@ -4357,6 +4363,35 @@ components:
           description: The services of this namespace that read the configuration, as far as the client may read them
           items: { type: string }
         origin: { type: string, description: The origin whose state has changed }
+        action:
+          type: string
+          description: |
+            What was done, for the types `secret`, `access` and `backup`. `read` is a person's read of a secret, and `first-read` a
+            service's first read of a version. `role-changed` stands for all writes that set the permissions of a role of the access file.
+          enum:
+            [
+              read,
+              first-read,
+              refused,
+              logins-enabled,
+              logins-disabled,
+              file-applied,
+              key-revoked,
+              user-added,
+              user-deleted,
+              password-changed,
+              role-granted,
+              role-revoked,
+              role-added,
+              role-deleted,
+              role-changed,
+              permission-granted,
+              permission-revoked,
+              scheduled,
+            ]
+        subject:
+          type: string
+          description: The user, the role or the key's SHA-256 whose access has changed, or the member that saves a scheduled backup
         from: { type: string, description: "What has changed, as it was, such as `passing` or `weight=5`" }
         to:
           {

@@ -10,6 +10,7 @@ import { PlainKeyKeeper } from './plain-keys/plain-keys.ts';
 import { Following } from './readers/following.ts';
 import { Readers } from './readers/readers.ts';
 import { RegisteredInstances } from './readers/registered.ts';
+import { type ReadVersion, SecretReads } from './readers/secret-reads.ts';
 import { TableSource } from './readers/table-source.ts';
 import { DryRuns } from './rollouts/dry-runs.ts';
 import { Erasure } from './rollouts/erasure.ts';
@@ -85,6 +86,7 @@ export class Configs {
   readonly #parts: StoreParts;
   readonly #plainKeys: PlainKeyKeeper;
   readonly #queries: ConfigQueries;
+  readonly #secretReads: SecretReads;
   readonly #commands: ConfigCommands;
   readonly #returning: ReturningReaders;
   readonly #rollouts: Rollouts;
@@ -126,6 +128,7 @@ export class Configs {
       registered: new RegisteredInstances(store.session),
       isReconnecting: () => this.#returning.areExpected,
     });
+    this.#secretReads = new SecretReads(registry, table, identify);
     this.following = new Following({
       registry,
       announce,
@@ -134,6 +137,7 @@ export class Configs {
       source,
       queries: this.#queries,
       readers: this.readers,
+      secretReads: this.#secretReads,
     });
 
     this.#commands = new ConfigCommands(this.#parts, this.#plainKeys, {
@@ -192,7 +196,7 @@ export class Configs {
 
   /** Resolves with the value of one layer alone, by default in its current version. Rejects with NOT_FOUND. */
   async readVersion(id: LayerId, number: number | undefined, call: CallOptions) {
-    const { version, source, json } = await this.#queries.readVersion(id, number, call);
+    const { version, source, json } = await this.#readVersion(id, number, call);
     if (hasDocuments({ format: version.format ?? 'json', source, json }))
       throw new KvError('INVALID_CONFIG', { detail: `${id.name}: ${SEVERAL_DOCUMENTS}` });
     return { version: requireValid(version), json };
@@ -200,9 +204,26 @@ export class Configs {
 
   /** Resolves with a layer's text as it was written, by default in its current version. Rejects with NOT_FOUND. */
   async readSource(id: LayerId, number: number | undefined, call: CallOptions) {
-    const { version, source, json } = await this.#queries.readVersion(id, number, call);
+    const { version, source, json } = await this.#readVersion(id, number, call);
     const isJsonc = version.format === 'json' && json !== dropByteOrderMark(source);
     return { version, text: source, isJsonc };
+  }
+
+  #readVersion(id: LayerId, number: number | undefined, call: CallOptions) {
+    return this.#audit(id, call, this.#queries.readVersion(id, number, call), ({ version }) => [version]);
+  }
+
+  /** Resolves like `reading`. Those of the versions that it shows which belong to a secret become events. */
+  #audit<T>(
+    id: LayerId,
+    call: CallOptions,
+    reading: Promise<T>,
+    listShown: (result: T) => readonly ReadVersion[],
+  ): Promise<T> {
+    const isSecret = ({ name, secret }: ReadVersion) => secret || this.table.isSecret(name);
+    return this.#secretReads.audit({ ...id, names: [id.name] }, call, reading, (result) =>
+      listShown(result).filter(isSecret),
+    );
   }
 
   /** Lists a layer's history, the newest version first. Rejects with NOT_FOUND. */
@@ -212,17 +233,24 @@ export class Configs {
 
   /** Compares two versions of a layer. By default that is its last change. */
   diff(id: LayerId, versions: Parameters<ConfigQueries['diff']>[1], call: CallOptions) {
-    return this.#queries.diff(id, versions, call);
+    return this.#audit(id, call, this.#queries.diff(id, versions, call), ({ from, to, hidden }) =>
+      hidden ? [] : [from, to].filter(Boolean).map((version) => ({ ...id, version })),
+    );
   }
 
   /** Compares the merged values that two layers of one name give their readers. */
   diffNamespaces(from: LayerId, to: LayerId, call: CallOptions) {
-    return diffNamespaces(this.#parts, from, to, call);
+    return this.#audit(to, call, diffNamespaces(this.#parts, from, to, call), ({ hidden }) =>
+      hidden ? [] : [from, to].flatMap((id) => this.table.select({ ...id, names: [id.name] })),
+    );
   }
 
   /** Tells which layer each value of a selection comes from. */
   listOrigins(selection: Selection, call: CallOptions) {
-    return this.#queries.listOrigins(selection, call);
+    const reading = this.#queries.listOrigins(selection, call);
+    return this.#secretReads.audit(selection, call, reading, ({ layers, hidden }) =>
+      hidden ? [] : layers.filter(({ name }) => this.table.isSecret(name)),
+    );
   }
 
   /** Lists the configurations that the client may read. */

@@ -20,11 +20,12 @@ import { type AdapterValues, type GrpcSettings, openAdapters } from './adapters.
 import { formatExpiries, type TlsPorts } from './certificate-metrics.ts';
 import type { ClientPolicy } from './flags.ts';
 import { createGatewayClient, PUBLIC_KEY } from './gateway-port.ts';
-import { listLayers, type ServerParts, stackLayers } from './layers.ts';
+import { type LayerParts, listLayers, type ServerParts, stackLayers } from './layers.ts';
 import type { Logger } from './logger.ts';
 import { failingReadiness } from './readiness-gate.ts';
 import { SecurePrng } from './secure-prng.ts';
 import { openStaticFiles } from './static-files.ts';
+import { createReceivers } from './webhooks.ts';
 
 export type { QueryPeers } from '@muster/registry';
 
@@ -92,6 +93,15 @@ function addMetrics(metrics: Metrics, registry: Registry, configs: Configs): voi
   );
 }
 
+function openWebhooks({ policy, metrics }: Runtime) {
+  const totals = { accepted: 0, failed: 0 };
+  const requests = "This server's requests to the addresses of --event-webhook, by their result.";
+  metrics.addCounter('muster_event_webhook_requests_total', requests, ['result'], () =>
+    Object.entries(totals).map(([result, total]) => [{ result }, total]),
+  );
+  return createReceivers(policy.webhooks, (result) => totals[result]++);
+}
+
 /** A gateway may be unable to name the user of a token that it did not hand out. The store still checks that user's change. */
 function createAuthorFinder(options: AssemblyOptions): AuditOptions['identify'] {
   return (call) =>
@@ -99,6 +109,28 @@ function createAuthorFinder(options: AssemblyOptions): AuditOptions['identify'] 
       ({ name }) => name,
       (error) => (options.role === 'gateway' ? undefined : Promise.reject(error)),
     );
+}
+
+type Workers = Pick<LayerParts, 'gateways' | 'registrants'> & {
+  readonly registry: Registry;
+  readonly configs: Configs;
+};
+
+/** Starts what a server does in the store by itself. Returns the function that ends it. */
+function startOwnWork(runtime: Runtime, { isLeader, identities }: AssemblyOptions, workers: Workers) {
+  const { registry, configs, gateways, registrants } = workers;
+  registry.events.record(isLeader ?? (() => gateways.isElected), openWebhooks(runtime));
+  const left = new AbortController();
+  registry.rollouts.drive(isLeader ?? gateways.claim, left.signal);
+  registry.routing.follow(left.signal);
+  configs.follow(isLeader ?? gateways.claim, left.signal);
+  registry.revocations.run(registrants, isLeader ?? gateways.claim, left.signal);
+  addMetrics(runtime.metrics, registry, configs);
+  return () => {
+    left.abort();
+    identities.close();
+    return Promise.all([registry.events.close(), gateways.close()]);
+  };
 }
 
 /** Builds the layers around the store, and the registry on them. */
@@ -163,18 +195,7 @@ function openRegistry(runtime: Runtime, options: AssemblyOptions) {
     requiresLogin: options.requiresLogin,
   });
 
-  registry.events.record(isLeader ?? (() => gateways.isElected));
-  const left = new AbortController();
-  registry.rollouts.drive(isLeader ?? gateways.claim, left.signal);
-  registry.routing.follow(left.signal);
-  configs.follow(isLeader ?? gateways.claim, left.signal);
-  registry.revocations.run(registrants, isLeader ?? gateways.claim, left.signal);
-  addMetrics(runtime.metrics, registry, configs);
-  const leave = () => {
-    left.abort();
-    identities.close();
-    return Promise.all([registry.events.close(), gateways.close()]);
-  };
+  const leave = startOwnWork(runtime, options, { registry, configs, gateways, registrants });
   return { apis, registry, configs, gateways, leave };
 }
 

@@ -6,6 +6,8 @@ export type TlsPorts = { readonly [Port in 'client' | 'peer']?: TlsIdentity | un
 
 const NAME = 'muster_certificate_expiry_timestamp_seconds';
 const HEAD = `# HELP ${NAME} When a certificate or a revocation list expires.\n# TYPE ${NAME} gauge\n`;
+const COUNT = 'muster_certificate_clients';
+const COUNT_HEAD = `# HELP ${COUNT} Users whose certificates are listed. It is absent for a login that may not see them.\n# TYPE ${COUNT} gauge\n`;
 const PATIENCE_MS = 2000;
 
 /** Returns Prometheus text. Clients' certificates name services, so they are only for a `reader` who may read all of those. */
@@ -22,5 +24,8 @@ export async function formatExpiries(ports: TlsPorts, registry: Registry, reader
       samples.set(series, Math.min(toMs / 1000, samples.get(series) ?? Infinity));
     }
   }
-  return utf8(HEAD + [...samples].map(([series, seconds]) => `${series} ${seconds}\n`).join(''));
+
+  const lines = [...samples].map(([series, seconds]) => `${series} ${seconds}\n`);
+  const clients = lines.filter((line) => /,kind="\w*client"/.test(line));
+  return utf8(HEAD + lines.join('') + (mayRead ? `${COUNT_HEAD}${COUNT} ${clients.length}\n` : ''));
 }

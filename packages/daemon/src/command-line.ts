@@ -23,6 +23,9 @@ export function misused(message: string, hint = ''): StartRefused {
   return new StartRefused(message, { exitCode: 2, usage: true, hint });
 }
 
+/** The last of a repeated flag counts, as in Go. These flags add up, because a dropped value would go unnoticed. */
+const ADDITIVE_FLAGS = ['event-webhook'];
+
 /**
  * Yields the name and the text of each flag. Go stops at the first argument that is not a flag; etcd refuses it, and so
  * this throws the error of `notAFlag`.
@@ -32,6 +35,7 @@ export function* scanArguments(
   takesValue: (name: string) => boolean,
   notAFlag: (message: string) => Error,
 ): Generator<[name: string, text: string]> {
+  const sums = new Map(ADDITIVE_FLAGS.map((name): [string, string[]] => [name, []]));
   for (let i = 0; i < argv.length; i++) {
     const argument = argv[i] as string;
     if (argument === '--' || !argument.startsWith('-') || argument === '-') {
@@ -48,7 +52,8 @@ export function* scanArguments(
         `flag needs an argument: -${name}`,
         text && `If ${text.split('=')[0]} is its value, join them with =.`,
       );
-    yield name === 'h' ? ['help', 'true'] : [name, text];
+    sums.get(name)?.push(text);
+    yield name === 'h' ? ['help', 'true'] : [name, sums.get(name)?.join(',') ?? text];
   }
 }
 

@@ -13,7 +13,7 @@ import {
 } from '@muster/gateway';
 import { fitHeap, fitHeapEvenly, fitHeapSteeply } from '@muster/process';
 import { HISTORY_LIMITS } from '@muster/registry';
-import { type Flag, flag, type ParsedFlags } from './command-line.ts';
+import { type Flag, flag, misused, type ParsedFlags } from './command-line.ts';
 import {
   BadValue,
   parseBoolean,
@@ -23,6 +23,7 @@ import {
   parseText,
   parseUnsigned,
 } from './flag-values.ts';
+import { parseWebhookTypes, parseWebhookUrls, readWebhookSecrets } from './webhooks.ts';
 
 /** Parses comma-separated origins, or `*`, and normalises them as browsers do. */
 function parseOrigins(text: string): string[] {
@@ -141,6 +142,21 @@ export const CLIENT_FLAGS = {
     `${HISTORY_LIMITS.eventRetentionMs / 3_600_000}h`,
     'How long events are kept. Give all servers the same value.',
   ),
+  'event-webhook': flag(
+    parseWebhookUrls,
+    '',
+    'URLs to which events are posted, such as an incoming hook of Slack. Repeat the flag, or use commas. Give all members the same.',
+  ),
+  'event-webhook-secret-file': flag(
+    readWebhookSecrets,
+    '',
+    'File with the secret that signs these requests, as Standard Webhooks describes. Without it they have no signature.',
+  ),
+  'event-webhook-types': flag(
+    parseWebhookTypes,
+    '',
+    'The types of events that are posted, or all. Empty is what people have done, and each refusal and rollback.',
+  ),
   'traffic-rows': flag(
     parseUnsigned,
     String(fitHeap(HISTORY_LIMITS.trafficRows)),
@@ -156,6 +172,9 @@ export const findExposedUrl = (listenUrls: readonly string[]): string | undefine
 export type ClientPolicy = Readonly<ReturnType<typeof readClientPolicy>>;
 
 export function readClientPolicy(values: ParsedFlags<typeof CLIENT_FLAGS>, listenUrls: readonly string[]) {
+  if (values['event-webhook'].length > 0 && values['event-limit'] === 0)
+    throw misused('--event-webhook would get nothing, because --event-limit=0 turns events off');
+
   return {
     pages: {
       origins: [...values.cors, ...values['allowed-origins']],
@@ -168,6 +187,11 @@ export function readClientPolicy(values: ParsedFlags<typeof CLIENT_FLAGS>, liste
     tokenSecret: values['token-secret-file'],
     secretsKeyFile: values['secrets-key-file'] || undefined,
     tokenFiles: values['issuer-token-file'],
+    webhooks: {
+      urls: values['event-webhook'],
+      secrets: values['event-webhook-secret-file'],
+      types: values['event-webhook-types'],
+    },
     history: {
       eventLimit: values['event-limit'],
       eventRetentionMs: values['event-retention'],

@@ -11,6 +11,7 @@ import {
 } from '@muster/gateway';
 import {
   type AuditOptions,
+  auditAdministration,
   auditWrites,
   type GatewayEntry,
   type Gateways,
@@ -87,6 +88,16 @@ export function listLayers(parts: LayerParts) {
     layer('copies', (inner) => guardCopies(inner, () => getConfigs().table)),
     // An operator's change gets its user and address in `changedBy`, and a line in the log.
     layer('audit', (inner) => auditWrites(inner, { log, identify })),
+    // A change of users or roles, and a backup, becomes an event.
+    layer('administration', (inner) =>
+      auditAdministration(inner, {
+        clock,
+        log,
+        identify,
+        isMember: role === 'member',
+        getEvents: () => getRegistry().events,
+      }),
+    ),
     // An instance gets the `loginId` of the login that writes it, so that revoking the login ends its calls.
     layer('login ids', (inner) => writeLoginIds(inner, { registrants, noteLogin })),
     // A call with a certificate or an OIDC token becomes the call of a user of the store.

@@ -18,6 +18,7 @@ const POLICY = {
   tokenFiles: new Map(),
   tokenSecret: undefined,
   secretsKeyFile: undefined,
+  webhooks: { urls: [], secrets: [], types: undefined },
   history: { ...HISTORY_LIMITS, eventLimit: 0 },
 };
 

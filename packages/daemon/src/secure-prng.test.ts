@@ -26,6 +26,7 @@ test("a server's ids of leases do not come from a generator that its ids of requ
     tokenFiles: new Map(),
     tokenSecret: undefined,
     secretsKeyFile: undefined,
+    webhooks: { urls: [], secrets: [], types: undefined },
     history: { ...HISTORY_LIMITS, eventLimit: 0 },
   };
   const log = createLogger({ level: 'error', format: 'json', outputs: ['stderr'] });

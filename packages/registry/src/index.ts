@@ -7,7 +7,9 @@ export type { SocketClient } from './callers/socket-client.ts';
 export type { Listing } from './catalog/listing.ts';
 export type { ServiceState, Snapshot } from './catalog/snapshot.ts';
 export { Session } from './election/session.ts';
+export { auditAdministration } from './events/administration.ts';
 export { type AuditOptions, auditWrites } from './events/audit.ts';
+export type { Delivery, Receiver } from './events/webhook.ts';
 export { listKeys, type Position, Reflector } from './reflector/reflector.ts';
 export {
   HISTORY_LIMITS,

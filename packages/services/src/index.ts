@@ -1,3 +1,4 @@
+export { EVENT_TYPES, formatEventSentence, SYNC_STATES, wordEvent } from './events/describe-event.ts';
 export { hideHeaders, NO_VERDICT, parseCheck, type StoredCheck } from './instance/health-check.ts';
 export { type Instance, instanceIdentity, REGISTRATION_TTL_MS } from './instance/instance.ts';
 export { isInstanceUrl } from './instance/instance-address.ts';

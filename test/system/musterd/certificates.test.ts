@@ -22,6 +22,12 @@ import { until } from '../../support/until.ts';
 
 const cwd = temporaryDirectory('certificates');
 const toPath = (path: string) => join(cwd, 'muster-cluster', path);
+const TLS_FLAGS = [
+  `--cert-file=${toPath('127.0.0.1/member.pem')}`,
+  `--key-file=${toPath('127.0.0.1/member-key.pem')}`,
+  `--trusted-ca-file=${toPath('admin/ca.pem')}`,
+  '--client-cert-auth',
+];
 const readTls = (folder: string) => ({
   ca: readFileSync(toPath('admin/ca.pem')),
   cert: readFileSync(toPath(`${folder}/client.pem`)),
@@ -55,14 +61,8 @@ let urls = ['', '', ''] as [string, string, string];
 
 before(async () => {
   await musterd('init cluster --hosts 127.0.0.1');
-  const flags = [
-    `--cert-file=${toPath('127.0.0.1/member.pem')}`,
-    `--key-file=${toPath('127.0.0.1/member-key.pem')}`,
-    `--trusted-ca-file=${toPath('admin/ca.pem')}`,
-    '--client-cert-auth',
-  ];
   const own = ['--admin-user=admin', '--client-cert-optional', '--bcrypt-cost=4'];
-  cluster = await startMuster(1, { flags: [...flags, ...own], clientScheme: 'https' });
+  cluster = await startMuster(1, { flags: [...TLS_FLAGS, ...own], clientScheme: 'https' });
   const { endpoints } = cluster;
   const ports = await freePorts(4);
   urls = [endpoints.join(), `https://127.0.0.1:${ports[2]}`, `https://127.0.0.1:${ports[3]}`];
@@ -76,7 +76,7 @@ before(async () => {
     const listen = `--listen-urls=http://127.0.0.1:${ports[i]},${urls[i + 1]}`;
     gateways.push(
       makeGateway(ports[i] as number, endpoints, [
-        ...flags,
+        ...TLS_FLAGS,
         listen,
         user,
         `--cacert=${toPath('admin/ca.pem')}`,
@@ -89,6 +89,14 @@ before(async () => {
 after(() =>
   Promise.all([admin?.close(), cluster?.close(), ...gateways.map((gateway) => gateway.stop('SIGKILL'))]),
 );
+
+test("doctor has checked the clients' certificates also if no client has shown one", async () => {
+  const { MUSTER_CACERT } = listVariables('admin');
+  const flags = [...TLS_FLAGS, '--client-cert-optional'];
+  const fresh = await startMuster(1, { flags, clientScheme: 'https' });
+  const report = runDoctor({ MUSTER_CACERT, MUSTER_ENDPOINTS: fresh.endpoints.join() });
+  assert.ok((await report.finally(fresh.close)).passed.includes('certificates'));
+});
 
 test('metrics and doctor name a certificate that expires, until a renewed one is shown', async () => {
   const old = readTls('clients/orders');

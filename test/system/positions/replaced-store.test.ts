@@ -78,7 +78,7 @@ test('a restored store is another one, however far it has come since', async () 
     await fetch(`${member.clientUrl}/v1/services/orders/instances/${id}`, init);
     return until(async () => {
       const { events } = (await (await fetch(`${member.clientUrl}/v1/events`)).json()) as EventList;
-      return events[0]?.instance === id && events.map(({ instance }) => instance);
+      return events[0]?.instance === id && events.map(({ instance, type }) => instance ?? type);
     });
   };
   try {
@@ -106,7 +106,11 @@ test('a restored store is another one, however far it has come since', async () 
     await keepPositions(member.clientUrl);
     await assertForeignCursors(member.clientUrl, kept);
     await assertForeignTags(member.clientUrl, kept);
-    assert.deepEqual(await record('later'), ['later', 'saved'], 'the events go on from those of the backup');
+    assert.deepEqual(
+      await record('later'),
+      ['later', 'restore', 'backup', 'saved'],
+      'the events go on from those of the backup',
+    );
   } finally {
     remote.close();
     await cluster.close();

@@ -90,7 +90,10 @@ test('with users, a change names its author in the event and the log, and reader
 
   const own = ['registered a', 'override a shop over REST', 'override a shop by hand'];
   assert.deepEqual(await readEvents(server, '', shop), own);
-  assert.deepEqual(await readEvents(server, '', root), own.toSpliced(1, 0, 'registered v'));
+  assert.deepEqual(
+    await readEvents(server, 'type=registered,override', root),
+    own.toSpliced(1, 0, 'registered v'),
+  );
   await until(() => log().includes('by hand'));
   const lines = log().match(/^.*an operator.*$/gm) ?? [];
   assert.equal(lines.length, 2, log());

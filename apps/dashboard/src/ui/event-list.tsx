@@ -1,5 +1,5 @@
 import type { RegistryEvent } from '@muster/contract';
-import { wordEvent } from './describe-event.ts';
+import { wordEvent } from '@muster/services';
 import { configHref, href } from './location.ts';
 import './event-list.css';
 
@@ -17,10 +17,7 @@ export function EventList({ events }: { readonly events: readonly RegistryEvent[
           <h3>{day === today ? 'Today' : day}</h3>
           <ol>
             {ofDay.map((event) => (
-              <EventRow
-                key={`${event.revision} ${event.type} ${event.service}/${event.instance}`}
-                event={event}
-              />
+              <EventRow key={JSON.stringify(event)} event={event} />
             ))}
           </ol>
         </div>

@@ -74,7 +74,7 @@ async function open(options: ServerOptions, undo: Startup['undo']) {
     'member started',
   );
   let isStopping = false;
-  const stopBackups = startBackups(startup, data, opened, () => isStopping);
+  const stopBackups = startBackups(startup, data, opened, clients, () => isStopping);
   return {
     ...opened,
     port: clients.port,
@@ -134,6 +134,7 @@ function startBackups(
   { config, logger }: Startup,
   { parts }: MemberData,
   { member, api, lastBackup }: OpenMember,
+  { registry }: Clients,
   isStopping: () => boolean,
 ) {
   const source = {
@@ -141,7 +142,15 @@ function startBackups(
       while (api.isEnablingAuth && !isStopping()) await delay(100);
       await untilServing(member, isStopping);
     },
-    read: (signal: AbortSignal) => parts.maintenance.backup(signal),
+    async *read(signal: AbortSignal) {
+      // The event comes first, or the backup would be older than its store.
+      await registry.events.note({
+        event: { type: 'backup', action: 'scheduled', subject: config.name },
+        isEtcdFeature: true,
+      });
+      await registry.events.flush();
+      yield* parts.maintenance.backup(signal);
+    },
     onKnown(timeMs: number) {
       lastBackup.timeMs = Math.max(lastBackup.timeMs, timeMs);
     },

@@ -316,6 +316,9 @@ const GATEWAY = {
   'allow-lanes': asOwn(CLIENT_FLAGS['allow-lanes']),
   'event-limit': asOwn(CLIENT_FLAGS['event-limit']),
   'event-retention': asOwn(CLIENT_FLAGS['event-retention']),
+  'event-webhook': asOwn(CLIENT_FLAGS['event-webhook']),
+  'event-webhook-secret-file': asOwn(CLIENT_FLAGS['event-webhook-secret-file']),
+  'event-webhook-types': asOwn(CLIENT_FLAGS['event-webhook-types']),
   'traffic-rows': asOwn(CLIENT_FLAGS['traffic-rows']),
   'max-buffered-bytes': own(
     parsePositive,

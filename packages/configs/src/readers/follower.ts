@@ -4,6 +4,7 @@ import type { CallOptions } from '@muster/kv';
 import type { Selection } from '../store/layer-id.ts';
 import { GuardedKeys, type Guards } from './guards.ts';
 import type { Readers } from './readers.ts';
+import type { Client, SecretReads } from './secret-reads.ts';
 import { withoutClient } from './shared-reads.ts';
 import type { MergedValue } from './source.ts';
 import type { Departure, Instruction, Reader, ReaderAnswer, Subscription } from './subscription.ts';
@@ -30,6 +31,7 @@ export type FollowerSink = {
 export type FollowerDeps = {
   readonly readers: Readers;
   readonly guards: Guards;
+  readonly secretReads: SecretReads;
   /** Reads the newest value with the client's permissions. The readers' source has reached it afterwards. */
   read(selection: Selection, call: CallOptions): Promise<MergedValue>;
   /** Rejects unless the client may read this value now. */
@@ -43,6 +45,9 @@ const UNREADABLE_OFFER = 'its login may not read all layers of the new value';
 /** The checks of each instruction, by token. Thousands of readers may share a login, or have none. */
 const checks = new WeakMap<Instruction, Map<string, Promise<void>>>();
 
+const showsSecret = ({ step, reuse, value }: Instruction): boolean =>
+  value.isSecret && step !== 'keep' && reuse === undefined;
+
 export class Follower {
   readonly #deps: FollowerDeps;
   readonly #request: FollowRequest;
@@ -53,6 +58,8 @@ export class Follower {
   #permitted: MergedValue | undefined;
   /** The checks of permissions that are under way. Nothing may be told meanwhile. */
   readonly #checks = new Set<Promise<void>>();
+  /** The client's identity, once it has got a secret. A subscription outlives the token that tells this. */
+  #client: Client | undefined;
   #isClosed = false;
 
   constructor(deps: FollowerDeps, request: FollowRequest, sink: FollowerSink) {
@@ -95,8 +102,9 @@ export class Follower {
     const instruction = this.#subscription?.next();
     if (instruction === undefined) return;
 
-    if (this.#isPermitted(instruction)) this.#tell(instruction);
-    else this.#pauseFor(this.#checkAndTell(instruction));
+    if (!this.#isPermitted(instruction)) this.#pauseFor(this.#checkAndTell(instruction));
+    else if (showsSecret(instruction)) this.#pauseFor(this.#recordAndTell(instruction));
+    else this.#tell(instruction);
   }
 
   answer(answer: ReaderAnswer): void {
@@ -136,7 +144,18 @@ export class Follower {
     if (this.#isClosed) return;
 
     this.#permitted = value;
-    this.#sink.tell(instruction);
+    if (showsSecret(instruction)) await this.#recordAndTell(instruction);
+    else this.#sink.tell(instruction);
+  }
+
+  async #recordAndTell(instruction: Instruction): Promise<void> {
+    const { secretReads } = this.#deps;
+    const call = this.#sink.call();
+    this.#client ??= await secretReads.identify(call);
+
+    const secrets = instruction.value.versions.filter(({ secret }) => secret);
+    await secretReads.record(secrets, this.#client, call);
+    if (!this.#isClosed) this.#sink.tell(instruction);
   }
 
   async #check(instruction: Instruction): Promise<void> {

@@ -18,6 +18,7 @@ import { HIDDEN_REASON, type ReaderRow } from './census.ts';
 import { Follower, type FollowerDeps, type FollowerSink, type FollowRequest } from './follower.ts';
 import { Guards } from './guards.ts';
 import type { Readers } from './readers.ts';
+import type { SecretReads } from './secret-reads.ts';
 import { SharedReads } from './shared-reads.ts';
 import type { MergedValue } from './source.ts';
 import { countReaders, describeReader, hasLeft } from './standing.ts';
@@ -45,6 +46,7 @@ type FollowingParts = Pick<StoreParts, 'table' | 'access'> & {
   readonly queries: ConfigQueries;
   readonly source: TableSource;
   readonly readers: Readers;
+  readonly secretReads: SecretReads;
 };
 
 /** A selection's newest value, as the store has it and as readers see it. */
@@ -64,11 +66,14 @@ export class Following {
 
   constructor(parts: FollowingParts) {
     this.#parts = parts;
-    const { registry, readers, access } = parts;
+    const { registry, readers, access, secretReads } = parts;
     this.#followerDeps = {
       readers,
       guards: new Guards(registry.context),
-      read: async (selection, call) => (await this.read(selection, call)).merged,
+      secretReads,
+      // A follower records a secret when it sends the value, which its client may have already.
+      read: async (selection, call) =>
+        (await secretReads.audit(selection, call, this.#readShared(selection, call), () => [])).merged,
       check: async (selection, { versions }, call) =>
         void (await access.checkValue(selection, versions, call)),
       async admit(request, call) {
@@ -86,6 +91,11 @@ export class Following {
 
   /** Merges a selection's layers, and gives the value its tag. */
   read(selection: Selection, call: CallOptions): Promise<Reading> {
+    const reading = this.#readShared(selection, call);
+    return this.#parts.secretReads.audit(selection, call, reading, ({ value }) => listSecrets(value));
+  }
+
+  #readShared(selection: Selection, call: CallOptions): Promise<Reading> {
     const { queries, source } = this.#parts;
     return this.#reads.read(identifySelection(selection), call, async (shared) => {
       const { value } = await queries.read(selection, shared);
@@ -101,7 +111,13 @@ export class Following {
       'query /before: expected the ETag of a value of these configurations, in this namespace and lane';
     if (layers === undefined) throw new KvError('BAD_REQUEST', { detail });
 
-    const value = await this.#parts.queries.readBefore(selection, layers, call);
+    const { queries, secretReads } = this.#parts;
+    const value = await secretReads.audit(
+      selection,
+      call,
+      queries.readBefore(selection, layers, call),
+      listSecrets,
+    );
     return { value, tag: createTag(selection, this.#parts.source.describe(selection, value)).text };
   }
 
@@ -256,6 +272,8 @@ export class Following {
     return true;
   }
 }
+
+const listSecrets = ({ layers }: Value) => layers.filter(({ secret }) => secret);
 
 /** New versions of the same promoted value are no news, and neither is a missing value for a client that has none. */
 function isNews(request: FollowRequest, { step, value, isTrial }: Instruction): boolean {

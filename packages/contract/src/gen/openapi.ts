@@ -1991,10 +1991,12 @@ export interface components {
         /**
          * @description `status` is a change of the status that the owner declares, and `updated` one of its url, version, zone or weight.
          *     `sync` is a change of the state of an origin.
+         *     `secret` is a read of a secret or its refusal, and `access` a change of users or roles. Only admins get these and `backup`.
+         *     `restore` says that the store was restored or recovered.
          *     `gap` says that events are missing, because the store was compacted while no server was recording.
          * @enum {string}
          */
-        EventType: "registered" | "deregistered" | "expired" | "health" | "status" | "updated" | "override" | "config" | "rules" | "rollout" | "sync" | "gap";
+        EventType: "registered" | "deregistered" | "expired" | "health" | "status" | "updated" | "override" | "config" | "rules" | "rollout" | "sync" | "secret" | "access" | "backup" | "restore" | "gap";
         Event: {
             /**
              * Format: date-time
@@ -2019,6 +2021,14 @@ export interface components {
             services?: string[];
             /** @description The origin whose state has changed */
             origin?: string;
+            /**
+             * @description What was done, for the types `secret`, `access` and `backup`. `read` is a person's read of a secret, and `first-read` a
+             *     service's first read of a version. `role-changed` stands for all writes that set the permissions of a role of the access file.
+             * @enum {string}
+             */
+            action?: "read" | "first-read" | "refused" | "logins-enabled" | "logins-disabled" | "file-applied" | "key-revoked" | "user-added" | "user-deleted" | "password-changed" | "role-granted" | "role-revoked" | "role-added" | "role-deleted" | "role-changed" | "permission-granted" | "permission-revoked" | "scheduled";
+            /** @description The user, the role or the key's SHA-256 whose access has changed, or the member that saves a scheduled backup */
+            subject?: string;
             /** @description What has changed, as it was, such as `passing` or `weight=5` */
             from?: string;
             /** @description The same afterwards. It is absent if an override or a configuration is gone. */
@@ -5349,7 +5359,7 @@ export interface operations {
                 instance?: components["schemas"]["InstanceId"];
                 /** @description Only these types. */
                 type?: components["schemas"]["EventType"][];
-                /** @description Only overrides, rules, rollouts, configurations, and the removals and registrations that have an author. */
+                /** @description Only overrides, rules, rollouts, configurations, changes of access, restores, and whatever else a person has done. */
                 byOperator?: boolean;
                 /** @description Only events of this last period, such as `1h` or `7d`, or from this time on, such as `2026-12-31T20:00:00Z`. */
                 since?: string;

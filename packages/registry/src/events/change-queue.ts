@@ -30,8 +30,16 @@ export class ChangeQueue {
   /** The watch is paused until this promise resolves. */
   #room: Deferred<void> | undefined;
 
-  /** The queue begins after `start`, and stays in that epoch. It calls `onNews` whenever `revision` may have advanced. */
-  constructor(session: Session, request: WatchRequest, start: Position, onNews: () => void) {
+  /**
+   * The queue begins after `start`, and stays in that epoch. The history before `restoredAt` was discarded by a restore, which is no gap.
+   * It calls `onNews` whenever `revision` may have advanced.
+   */
+  constructor(
+    session: Session,
+    request: WatchRequest,
+    start: Position & { readonly restoredAt: number },
+    onNews: () => void,
+  ) {
     this.#session = session;
     this.#request = request;
     this.#revision = start.revision;
@@ -49,7 +57,8 @@ export class ChangeQueue {
       },
       onAdvance: onNews,
       onEnd: (error) => {
-        if (error?.code === 'COMPACTED') this.#add(undefined, Number(error.extra?.compactRevision));
+        const compacted = Number(error?.extra?.compactRevision);
+        if (error?.code === 'COMPACTED') this.#add(compacted < start.restoredAt ? [] : undefined, compacted);
         if (error) onNews();
       },
     });

@@ -1,5 +1,5 @@
 /** The recorded events: their keys, and a copy of them in memory. docs/internals/decisions/0057-events.md explains the design. */
-import { deferred, orElse, type Steps, sortInSteps, utf8, utf8Text, waitAtMost } from '@muster/base';
+import { deferred, orElse, type Steps, sortInSteps, toSpan, utf8, utf8Text, waitAtMost } from '@muster/base';
 import { formatEpoch, KvError, type RegistryEvent } from '@muster/contract';
 import type { KeyValue, RequestOp, WatchBatch } from '@muster/kv';
 import { EVENTS_PREFIX, EVENTS_SPAN } from '@muster/services';
@@ -9,6 +9,17 @@ import { EVERYWHERE } from './derive.ts';
 
 /** The cursor says up to which position events have been recorded. Every write of events compares and moves the cursor. */
 export const CURSOR_KEY = utf8(`${EVENTS_PREFIX}cursor`);
+
+/** Every write of notes changes this key. A note is listed once the cursor has passed it, so that it has its place among the other events. */
+export const NOTED_KEY = utf8(`${EVENTS_PREFIX}cursor/noted`);
+/** Has the epoch of the store in which the cursor was written. */
+export const EPOCH_KEY = utf8(`${EVENTS_PREFIX}cursor/epoch`);
+/** The cursor and the two keys above. */
+export const CURSOR_SPAN = toSpan(`${EVENTS_PREFIX}cursor`);
+export const NOTES_PREFIX = `${EVENTS_PREFIX}notes/`;
+
+/** What programs do with secrets. These streams have a limit of their own, so they displace no other events. */
+const READ_STREAMS = ['first-read', 'refused'];
 
 const CHUNK_KEY = /^\/muster-events\/log\/(\d{16}\.\d{7})\/(([^/]+)\/([^/]*)\/\w+)\/(\d+)\/(\d+)$/;
 const LAST_INDEX = 9_999_999;
@@ -31,7 +42,18 @@ export const getCompleteRevision = (position: string): number =>
 
 export type StoredEvent = RegistryEvent & { readonly index: number };
 
-/** Some consecutive events of one stream. The chunk's key has all fields that are needed to find and to delete the events. */
+export const getPosition = ({ revision, index }: StoredEvent): string => formatPosition(revision, index);
+
+/**
+ * An instance's own changes have no author, and a service's read of its secret is routine. The steps of a rollout count, because an
+ * operator has ordered them, and a gap may hide anything.
+ */
+export function isByOperator({ type, action, user, address }: RegistryEvent): boolean {
+  if (['override', 'config', 'rules', 'rollout', 'access', 'restore', 'gap'].includes(type)) return true;
+  return action !== 'first-read' && (user ?? address) !== undefined;
+}
+
+/** Some consecutive events of one stream, or one note. A chunk's key has all fields that are needed to find and to delete the events. */
 export type Chunk = {
   /** The position and the time of the last event. */
   readonly position: string;
@@ -42,6 +64,8 @@ export type Chunk = {
   readonly service: string;
   readonly count: number;
   readonly value: Uint8Array;
+  /** A note has the namespace `EVERYWHERE`, and its stream is its type or its kind of read. */
+  readonly isNote: boolean;
 };
 
 export function encodeChunk(stream: string, events: readonly StoredEvent[]): RequestOp {
@@ -56,6 +80,24 @@ export function decodeChunk({ value }: Chunk): StoredEvent[] {
   return Array.isArray(events)
     ? events.filter((event) => Number.isInteger(event?.revision + event?.index))
     : [];
+}
+
+/** Makes a chunk of a note, which has the revision of its key. */
+function decodeNote({ value, modRevision: revision }: KeyValue): Chunk | undefined {
+  const stored: StoredEvent | undefined = orElse(() => JSON.parse(utf8Text(value)), undefined);
+  if (!stored || !Number.isInteger(stored.index)) return undefined;
+
+  const event = { ...stored, revision };
+  return {
+    position: getPosition(event),
+    timeMs: Date.parse(event.time) || 0,
+    stream: event.type === 'secret' ? (event.action ?? '') : event.type,
+    ns: EVERYWHERE,
+    service: '',
+    count: 1,
+    value: utf8(JSON.stringify([event])),
+    isNote: true,
+  };
 }
 
 /** A cursor that is not older than its own key has been copied from another store, and means nothing in this store. */
@@ -109,48 +151,17 @@ export class EventLog {
     throw new KvError('DEADLINE', { detail: 'this server is still loading the events: try again' });
   }
 
-  /**
-   * Returns the keys of the chunks to delete: expired chunks, and then the oldest chunks of the longest streams, until at
-   * most `limit` events remain.
-   */
+  /** Returns the keys of the chunks to delete: those that have expired, and those beyond the limit. */
   *findSurplus(limit: number, expiredAtMs: number): Steps<string[]> {
-    const surplus: string[] = [];
-    const streams = new Map<string, { count: number; chunks: [string, Chunk][] }>();
-    let total = 0;
-    for (const [key, chunk] of this.chunks) {
-      if (chunk.timeMs < expiredAtMs) surplus.push(key);
-      else total += chunk.count;
-    }
-    if (total <= limit) return surplus;
-    // The chunks of a stream were loaded and added in the order of their positions.
-    for (const entry of this.chunks) {
-      const [, { stream: own, ns, count, timeMs }] = entry;
-      // A program may keep very many keys under `config/`, so their events compete as a single stream.
-      const name = ns === EVERYWHERE ? ns : own;
-      if (timeMs < expiredAtMs) continue;
-      const stream = streams.get(name) ?? { count: 0, chunks: [] };
-      streams.set(name, stream);
-      stream.count += count;
-      stream.chunks.push(entry);
-      yield;
-    }
-    // Each chunk ranks by the length that its stream has when the chunk is the stream's oldest.
-    const ranked: { key: string; count: number; length: number; timeMs: number }[] = [];
-    for (const stream of streams.values())
-      for (const [key, { count, timeMs }] of stream.chunks) {
-        ranked.push({ key, count, length: stream.count, timeMs });
-        stream.count -= count;
-      }
-    for (const { key, count } of yield* sortInSteps(
-      ranked,
-      (a, b) => b.length - a.length || a.timeMs - b.timeMs,
-    )) {
-      // A tenth of room is made at once, so that this work is seldom needed.
-      if (total <= 0.9 * limit) break;
-      surplus.push(key);
-      total -= count;
-    }
-    return surplus;
+    const {
+      expired = [],
+      reads = [],
+      others = [],
+    } = Object.groupBy(this.chunks, ([, { timeMs, stream }]) => {
+      if (timeMs < expiredAtMs) return 'expired';
+      return READ_STREAMS.includes(stream) ? 'reads' : 'others';
+    });
+    return [...expired.map(([key]) => key), ...(yield* trim(reads, limit)), ...(yield* trim(others, limit))];
   }
 
   /** Ends the watch. The next `sync` loads the events again. */
@@ -196,6 +207,8 @@ export class EventLog {
     const key = utf8Text(kv.key);
     const [, position, stream = '', ns = '', service = '', count, timeMs] = CHUNK_KEY.exec(key) ?? [];
     if (key === utf8Text(CURSOR_KEY)) this.position = decodeCursor(kv).position;
+    const note = key.startsWith(NOTES_PREFIX) && decodeNote(kv);
+    if (note) this.chunks.set(key, note);
     if (position === undefined) return;
     // The value may be a view of a much larger buffer.
     const value = new Uint8Array(kv.value);
@@ -207,6 +220,7 @@ export class EventLog {
       count: Number(count),
       timeMs: Number(timeMs),
       value,
+      isNote: false,
     });
   }
 
@@ -214,4 +228,33 @@ export class EventLog {
     this.#changed.resolve(true);
     this.#changed = deferred();
   }
+}
+
+/** Returns the keys of the oldest chunks of the longest streams, so that at most `limit` events remain. */
+function* trim(entries: [string, Chunk][], limit: number): Steps<string[]> {
+  let total = entries.reduce((sum, [, { count }]) => sum + count, 0);
+  if (total <= limit) return [];
+
+  // Each chunk ranks by the length that its stream has when the chunk is the stream's oldest.
+  const lengths = new Map<string, number>();
+  const ranked: { key: string; count: number; length: number; timeMs: number }[] = [];
+  const newestFirst = yield* sortInSteps(entries, ([, a], [, b]) => (a.position < b.position ? 1 : -1));
+  for (const [key, { stream, ns, count, timeMs, isNote }] of newestFirst) {
+    // A program may keep very many keys under `config/`, so their events compete as a single stream.
+    const name = ns === EVERYWHERE && !isNote ? ns : stream;
+    const length = (lengths.get(name) ?? 0) + count;
+    lengths.set(name, length);
+    ranked.push({ key, count, length, timeMs });
+    yield;
+  }
+
+  const surplus: string[] = [];
+  const longestFirst = yield* sortInSteps(ranked, (a, b) => b.length - a.length || a.timeMs - b.timeMs);
+  for (const { key, count } of longestFirst) {
+    // A tenth of room is made at once, so that this work is seldom needed.
+    if (total <= 0.9 * limit) break;
+    surplus.push(key);
+    total -= count;
+  }
+  return surplus;
 }

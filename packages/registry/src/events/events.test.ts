@@ -1,13 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { utf8 } from '@muster/base';
-import { type InstancePut, ifModRevision, type RegistryEvent } from '@muster/contract';
+import { toSpan, utf8 } from '@muster/base';
+import { type InstancePut, ifModRevision, KvError, type RegistryEvent } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { login, withUsers } from '../../../member/test/auth-harness.ts';
 import { SimCluster } from '../../../member/test/sim-cluster.ts';
 import { putConfigRecord, startRecording } from '../../test/recording-server.ts';
 import { Registry, type RegistryOptions } from '../registry.ts';
 import type { EventQuery } from './events.ts';
+import { putNotes } from './notes.ts';
+import { planEpochMark } from './restores.ts';
 
 const ns = 'default';
 const OWN = { internal: true };
@@ -320,4 +322,66 @@ test('a standby leaves the events to a server that is behind but at work, until 
   assert.equal(writes, 0);
   await cluster.run(3000);
   assert.equal(writes, 1);
+});
+
+const toRead = (version: number) =>
+  ({
+    type: 'secret',
+    action: 'first-read',
+    config: 'db',
+    layer: { name: 'db', ns, version },
+    user: 'orders',
+  }) as const;
+
+test('a note has its place among the other events, also if its server fails before it has moved the cursor', async () => {
+  const { cluster, api, registry, register, read, wait } = await setup();
+  await register('orders/a');
+  const { cursor } = await read();
+  await register('orders/b');
+  const time = new Date(cluster.clock.wallMs()).toISOString();
+  await wait(api.txn({ compare: [], success: putNotes([['id', { time, ...toRead(1) }]]), failure: [] }, OWN));
+  await register('orders/c');
+  await wait(Promise.resolve(registry.events.note({ id: 'id', event: toRead(1) })));
+  assert.deepEqual((await read({ after: cursor })).events.map(format), [
+    'registered c',
+    'secret db',
+    'registered b',
+  ]);
+});
+
+test("services' reads of secrets displace no other events", async () => {
+  const { registry, register, publish, list, wait } = await setup({ eventLimit: 20 });
+  await register('orders/a');
+  for (let at = 0; at < 19; at++) await publish(`c${at}`);
+  const reads = Array.from({ length: 70 }, (_, version) => registry.events.note({ event: toRead(version) }));
+  await wait(Promise.all(reads));
+  assert.equal((await list({ type: ['config', 'registered'] })).length, 20);
+  const { length } = await list({ type: ['secret'] });
+  assert.ok(length >= 18 && length <= 20, `${length} reads are kept`);
+});
+
+test('a note that the store refuses holds nothing up, and is stored later', async (t) => {
+  const { cluster, api, registry, list, wait } = await setup();
+  const txn = t.mock.method(api, 'txn', () => Promise.reject(new KvError('NO_SPACE')));
+  await wait(Promise.resolve(registry.events.note({ event: toRead(1) })));
+  txn.mock.restore();
+  await cluster.run(3000);
+  assert.equal((await wait(api.range(toSpan('/muster-events/notes/'), OWN))).count, 1);
+  assert.deepEqual(await list(), ['secret db']);
+});
+
+test("a change of etcd's users writes no key, until somebody wants events", async () => {
+  const { cluster, api, registry, list, wait } = await setup();
+  const event = { type: 'access', action: 'logins-enabled' } as const;
+  await wait(Promise.resolve(registry.events.note({ event, isEtcdFeature: true })));
+  await cluster.run(20_000);
+  assert.equal((await wait(api.range(toSpan('/'), OWN))).header.revision, 1);
+  assert.deepEqual(await list(), ['access undefined']);
+});
+
+test('a cursor that a restore has left far behind tells of it, also if no epoch is marked', () => {
+  const cursor = { key: utf8(''), value: utf8(''), createRevision: 2, modRevision: 9, version: 1, lease: 0n };
+  const isRestored = (revision: number) =>
+    planEpochMark({ epoch: 'e', revision, cursor, epochMark: undefined }, 0)?.success.length !== 1;
+  assert.deepEqual([isRestored(5000), isRestored(2e13)], [false, true]);
 });

@@ -7,11 +7,12 @@ import {
   formatEpoch,
   isRefusal,
   KvError,
+  permitted,
   type RegistryEvent,
   toConfigLayerKey,
 } from '@muster/contract';
 import type { CallOptions, EtcdApi, ResponseHeader } from '@muster/kv';
-import { EVENTS_PREFIX, toLaneNamespace } from '@muster/services';
+import { EVENTS_PREFIX, EVENTS_SPAN, toLaneNamespace } from '@muster/services';
 import type { StoreContext } from '@muster/store-access';
 import { Session } from '../election/session.ts';
 import { ReadAccess } from '../store/read-access.ts';
@@ -20,11 +21,14 @@ import {
   type Chunk,
   decodeChunk,
   EventLog,
-  formatPosition,
+  getPosition,
   getRevision,
+  isByOperator,
   type StoredEvent,
 } from './event-log.ts';
+import { type Note, Notes } from './notes.ts';
 import { type EventLimits, Recorder } from './recorder.ts';
+import { type Receiver, Webhook } from './webhook.ts';
 
 export const EVENT_LIMITS: EventLimits = { eventLimit: 20_000, eventRetentionMs: 7 * 86_400_000 };
 
@@ -47,16 +51,21 @@ export type EventQuery = {
 const PAGE_EVENTS = 100;
 /** Neither a reader nor a compaction waits longer for pending events to be written. */
 const FLUSH_MS = 3000;
+/** A server that stops waits this long to hand its webhooks over. */
+const RESIGN_MS = 1000;
 const REMEDY = `start this gateway with --token-user NAME:PASSWORD, for a user who may read /muster/, and write ${EVENTS_PREFIX}`;
-
-const getPosition = ({ revision, index }: StoredEvent): string => formatPosition(revision, index);
 
 export class Events {
   readonly #context: StoreContext;
   readonly #session: Session;
   readonly #log: EventLog;
   readonly #limits: EventLimits;
+  readonly #closed = new AbortController();
   #recorder: Recorder | undefined;
+  #notes: Notes | undefined;
+  #webhooks: readonly Promise<void>[] = [];
+  /** The flush after this server's latest notes. */
+  #flushed: Promise<void> | undefined;
 
   /** `own` is the API that calls with the server's own permissions. */
   constructor(context: StoreContext, own: EtcdApi, limits: EventLimits) {
@@ -66,10 +75,28 @@ export class Events {
     this.#limits = limits;
   }
 
-  /** Begins to record events. A server that `isElected` writes them sooner than the other servers. */
-  record(isElected: () => boolean): void {
-    if (this.#limits.eventLimit > 0)
-      this.#recorder ??= new Recorder(this.#session, this.#log, this.#limits, isElected);
+  /** Begins to record events, and to send them to `receivers`. A server that `isElected` writes them sooner than the other servers. */
+  record(isElected: () => boolean, receivers: readonly Receiver[] = []): void {
+    if (this.#limits.eventLimit === 0 || this.#recorder) return;
+
+    const recorder = new Recorder(this.#session, this.#log, this.#limits, isElected);
+    this.#recorder = recorder;
+    this.#notes = new Notes(this.#session, () => {
+      this.#flushed = recorder.flush();
+    });
+    if (receivers.length > 0) void this.#notes.open();
+    const { signal } = this.#closed;
+    this.#webhooks = receivers.map((receiver) => new Webhook(this.#session, this.#log, receiver).run(signal));
+  }
+
+  /** Records an event that no change of a key shows. It resolves when the store has it, or soon if the store is away, and never rejects. */
+  note(note: Note): Promise<unknown> | undefined {
+    return this.#notes?.add(note);
+  }
+
+  /** Resolves when the notes that this server has stored cause no further writes. */
+  flush(): Promise<unknown> | undefined {
+    return this.#await(this.#flushed);
   }
 
   /** Runs a compaction after the changes that it removes have been recorded. If they cannot be recorded in time, it runs all the same. */
@@ -90,6 +117,7 @@ export class Events {
       for (let isFirst = true; ; isFirst = false) {
         // The permission may be lost during a wait.
         const access = await ReadAccess.check(context, { ns: query.ns, service: query.service ?? '*' }, call);
+        if (isFirst) await this.#await(this.#notes?.open());
         if (isFirst) await this.#await(this.#recorder?.flush());
         const header = await this.#log.sync().catch(explainRefusal);
         const { changed } = this.#log;
@@ -110,12 +138,21 @@ export class Events {
   }
 
   async close(): Promise<void> {
-    await this.#recorder?.close();
+    this.#closed.abort();
+    this.#notes?.close();
+    const resigned = waitAtMost(this.#context.clock, RESIGN_MS, Promise.all(this.#webhooks));
+    await Promise.all([this.#recorder?.close(), resigned]);
     this.#log.close();
   }
 
   #await(work: Promise<void> | undefined): Promise<unknown> | undefined {
     return work && waitAtMost(this.#context.clock, FLUSH_MS, work);
+  }
+
+  /** A client that may read the keys of the events learns nothing more from their list. */
+  async #mayReadAll(call: CallOptions): Promise<boolean> {
+    const request = { ...EVENTS_SPAN, countOnly: true, uncounted: true, serializable: true };
+    return (await permitted(this.#context.api.range(request, call))) !== undefined;
   }
 
   async #readPage(
@@ -140,23 +177,28 @@ export class Events {
           chunk.service === '' ||
           chunk.ns === EVERYWHERE) &&
         chunk.timeMs >= sinceMs &&
+        (!chunk.isNote || chunk.position <= end) &&
         chunk.position > (after ?? ''),
     );
     const readable = await access.filter(
       chunks.flatMap((chunk) => (chunk.ns === ns ? chunk.service || '*' : [])),
     );
     const hidden = await findHiddenLayers(chunks, ns, access);
+    const isAuditor = chunks.some(isConfidential) && (await this.#mayReadAll(call));
     const isOfService = (event: StoredEvent) =>
       (service ?? event.service) === event.service || event.services?.includes(`${ns}/${service}`) === true;
     const accepts = (event: StoredEvent) =>
-      (event.type === 'gap' || (isOfService(event) && (instance ?? event.instance) === event.instance)) &&
+      (isOfWholeStore(event) || (isOfService(event) && (instance ?? event.instance) === event.instance)) &&
       (type?.includes(event.type) ?? true) &&
       (!query.byOperator || isByOperator(event)) &&
+      isSeenFrom(ns, event) &&
       !hidden.has(findLayerKey(event) ?? '') &&
       Date.parse(event.time) >= sinceMs &&
       getPosition(event) > (after ?? '') &&
       (before === undefined || getPosition(event) < before);
-    const shown = chunks.filter((chunk) => chunk.ns !== ns || readable.has(chunk.service || '*'));
+    const shown = chunks.filter((chunk) =>
+      isConfidential(chunk) ? isAuditor : chunk.ns !== ns || readable.has(chunk.service || '*'),
+    );
     const enough = after === undefined ? limit + 1 : Number.POSITIVE_INFINITY;
     const found = await this.#context.inSlices(call, findNewest(shown, accepts, enough));
     const page = after === undefined ? found.slice(0, limit) : found.slice(-limit);
@@ -172,18 +214,23 @@ export class Events {
   }
 }
 
-/** An instance's own changes have no author. The steps of a rollout count, because an operator has ordered them, and a gap may hide anything. */
-const isByOperator = ({ type, user, address }: StoredEvent): boolean =>
-  ['override', 'config', 'rules', 'rollout', 'gap'].includes(type) || (user ?? address) !== undefined;
+/** Reads of secrets, changes of access and backups name users and their addresses. */
+const isConfidential = ({ isNote, stream }: Chunk): boolean => isNote && stream !== 'restore';
 
-/** Finds the layers whose events are not shown: those that the client may not read, and those of other namespaces than `ns` and the default one. */
+/** Such an event says that the history of every service has a hole. */
+const isOfWholeStore = ({ type }: StoredEvent): boolean => type === 'gap' || type === 'restore';
+
+/** The events of a default layer are listed in every namespace. */
+const isSeenFrom = (ns: string, { layer }: StoredEvent): boolean =>
+  !layer || layer.ns === ns || layer.ns === DEFAULT_NAMESPACE;
+
+/** Finds the layers whose changes the client may not read. */
 async function findHiddenLayers(chunks: readonly Chunk[], ns: string, access: ReadAccess) {
   const hidden = new Set<string>();
-  for (const chunk of chunks.filter((candidate) => candidate.ns === EVERYWHERE))
-    for (const event of decodeChunk(chunk)) {
+  for (const chunk of chunks.filter((candidate) => candidate.ns === EVERYWHERE && !candidate.isNote))
+    for (const event of decodeChunk(chunk).filter((candidate) => isSeenFrom(ns, candidate))) {
       const key = findLayerKey(event);
-      const isElsewhere = event.layer && event.layer.ns !== ns && event.layer.ns !== DEFAULT_NAMESPACE;
-      if (key && (isElsewhere || !(await access.mayReadConfig(key)))) hidden.add(key);
+      if (key && !(await access.mayReadConfig(key))) hidden.add(key);
     }
   return hidden;
 }

@@ -4,6 +4,7 @@
  */
 import { getScheduler } from '@muster/admission';
 import {
+  equalBytes,
   onAbort,
   type Steps,
   sleep,
@@ -22,20 +23,24 @@ import {
   permitted,
   unless,
 } from '@muster/contract';
-import type { Compare, KeyValue, RequestOp } from '@muster/kv';
+import type { Compare, RequestOp } from '@muster/kv';
 import { REGISTRY_PREFIX } from '@muster/services';
 import type { Session } from '../election/session.ts';
 import { type Batch, ChangeQueue } from './change-queue.ts';
 import { buildGap, deriveEvents, type Finding } from './derive.ts';
 import {
   CURSOR_KEY,
+  CURSOR_SPAN,
   decodeCursor,
+  EPOCH_KEY,
   type EventLog,
   encodeChunk,
   formatPosition,
   getCompleteRevision,
+  NOTED_KEY,
   type StoredEvent,
 } from './event-log.ts';
+import { findRestoreRevision, planEpochMark, putEpochMark, type Recorded } from './restores.ts';
 
 export type EventLimits = {
   /** The most events that are kept. With 0 this server records none. */
@@ -109,10 +114,14 @@ export class Recorder {
     }));
   }
 
-  /** Moves a cursor that a compaction has passed, since a server that started from it would report a gap. It never rejects. */
+  /**
+   * Moves a cursor that a compaction has passed, since a server that started from it would report a gap. It also moves the cursor past the
+   * notes of a server that has failed. It never rejects.
+   */
   review(): Promise<void> {
     return this.#enqueue(async () => {
-      const { cursor, revision } = await this.#readCursor();
+      const { cursor, revision, hasNotes } = await this.#readCursor();
+      if (hasNotes) return this.#record(0, revision);
       if (!cursor) return;
       const next = Math.min(revision, getCompleteRevision(decodeCursor(cursor).position) + 1);
       const request = { key: CURSOR_KEY, revision: next, countOnly: true };
@@ -134,7 +143,8 @@ export class Recorder {
   /** Resolves when the store has been replaced, or the recorder is closed. */
   async #follow(): Promise<void> {
     const session = this.#session;
-    const { cursor, revision: startRevision, epoch } = await this.#readCursor();
+    const recorded = await this.#markEpoch();
+    const { cursor, revision: startRevision, epoch, hasNotes } = recorded;
     const from = cursor
       ? getCompleteRevision(decodeCursor(cursor).position)
       : Math.max(0, startRevision - BACKLOG.revisions);
@@ -144,16 +154,26 @@ export class Recorder {
     const ended = new AbortController();
     const off = onAbort(this.#closed.signal, () => ended.abort());
     const requests = [{ ...toSpan(REGISTRY_PREFIX), prevKv: true }, ...(hasConfigs ? [configs] : [])];
-    const queues = requests.map(
-      (request) => new ChangeQueue(session, request, { epoch, revision: from }, this.#onNews),
-    );
+    const start = { epoch, revision: from, restoredAt: findRestoreRevision(recorded) };
+    const queues = requests.map((request) => new ChangeQueue(session, request, start, this.#onNews));
     this.#following = { queues, epoch, startRevision, ended };
     for (const queue of queues) queue.follow(ended.signal);
+    if (hasNotes) void this.flush();
     while (!ended.signal.aborted) {
       await sleep(session.context.clock, REVIEW_MS, ended.signal);
       if (!ended.signal.aborted) await this.review();
     }
     off();
+  }
+
+  /** Notes a restore, if there was one. A server that cannot write still follows the store. */
+  async #markEpoch() {
+    const recorded = await this.#readCursor();
+    const request = planEpochMark(recorded, this.#session.context.clock.wallMs());
+    if (!request) return recorded;
+
+    await permitted(unless('NO_SPACE', this.#session.txn(request)));
+    return this.#readCursor();
   }
 
   readonly #onNews = (): void => {
@@ -180,10 +200,11 @@ export class Recorder {
     return done;
   }
 
-  async #readCursor() {
+  /** `hasNotes` says that the cursor has not passed all notes. */
+  async #readCursor(): Promise<Recorded & { readonly hasNotes: boolean }> {
     const following = this.#following;
     const known = Math.max(0, ...(following?.queues ?? []).map((queue) => queue.revision));
-    const { header, kvs } = await this.#session.range({ key: CURSOR_KEY });
+    const { header, kvs } = await this.#session.range(CURSOR_SPAN);
     const epoch = formatEpoch(header);
     const revision = header.revision ?? 0;
     // etcd has no epoch. A revision that has gone back shows that it was wiped or restored.
@@ -191,19 +212,25 @@ export class Recorder {
       following.ended.abort();
       if (this.#following === following) this.#following = undefined;
     }
-    this.#hasCursor = kvs.length > 0;
-    return { cursor: kvs[0], revision, epoch };
+    const [cursor, epochMark, noted] = [CURSOR_KEY, EPOCH_KEY, NOTED_KEY].map((key) =>
+      kvs.find((kv) => equalBytes(kv.key, key)),
+    );
+    const passed = cursor ? getCompleteRevision(decodeCursor(cursor).position) : 0;
+    this.#hasCursor = cursor !== undefined;
+    return { cursor, epochMark, revision, epoch, hasNotes: (noted?.modRevision ?? 0) > passed };
   }
 
   /**
-   * Writes the events of the changes so far, unless the oldest has waited less than `ageMs`. With `movesCursor` it writes the
-   * cursor even if there are none.
+   * Writes the events of the changes so far, unless the oldest has waited less than `ageMs`. With `isForced`, or to pass a note, it
+   * writes the cursor even if there are none.
    */
-  async #record(ageMs: number, least = 0, movesCursor = false): Promise<void> {
+  async #record(ageMs: number, least = 0, isForced = false): Promise<void> {
     const { clock } = this.#session.context;
     const reached = await this.#reach(least);
     for (;;) {
-      const { cursor } = await this.#readCursor();
+      const recorded = await this.#readCursor();
+      const { cursor } = recorded;
+      const movesCursor = isForced || recorded.hasNotes;
       const following = this.#following;
       if (!following || following !== reached?.following) return;
       const { position, timeMs } = cursor ? decodeCursor(cursor) : { position: formatPosition(0), timeMs: 0 };
@@ -224,7 +251,7 @@ export class Recorder {
       );
       const end = formatPosition(reached.revision);
       const mustWrite = entries.length > 0 || (movesCursor && end > position);
-      if (mustWrite && !(await this.#write(cursor, entries, end, timeMs))) continue;
+      if (mustWrite && !(await this.#write(recorded, entries, end, timeMs))) continue;
       for (const queue of following.queues) queue.drop(reached.revision);
       return mustWrite ? this.#prune() : undefined;
     }
@@ -273,7 +300,7 @@ export class Recorder {
   }
 
   /** Returns false if another server has written meanwhile, or the transactions have to be smaller. */
-  async #write(cursor: KeyValue | undefined, entries: readonly StreamEvent[], end: string, lastMs: number) {
+  async #write({ cursor, epoch }: Recorded, entries: readonly StreamEvent[], end: string, lastMs: number) {
     const chunkMax = Math.min(CHUNK_EVENTS_MAX, Math.ceil(this.#limits.eventLimit / 20));
     let modRevision = cursor?.modRevision;
     let at = 0;
@@ -293,6 +320,7 @@ export class Recorder {
       const value = utf8(`${position} ${last ? Date.parse(last.time) : lastMs}`);
       const puts = chunks.map(([stream, events]) => encodeChunk(stream, events));
       const moved: RequestOp = { type: 'put', put: { key: CURSOR_KEY, value } };
+      if (modRevision === undefined) puts.push(putEpochMark(epoch));
       modRevision = await this.#commit([ifModRevision(CURSOR_KEY, modRevision)], [...puts, moved]);
       if (modRevision === undefined) return false;
       this.#hasCursor = true;

@@ -94,10 +94,6 @@ function checkClients({ endpoints, tls, call }: Survey): Remark[] {
     const [, kind, user] = EXPIRY.exec(series) ?? [];
     return kind ? { kind, user, toMs: 1000 * seconds } : [];
   });
-  const hidden = endpoints.filter(({ metrics }) => {
-    const series = [...(metrics?.keys() ?? [])].join('\n');
-    return series.includes('port="client",kind="authority"') && !series.includes('client",subject=');
-  });
   const [own] = parseCertificates(tls?.cert);
   const remarks = [...new Set(shown.map(({ user }) => user))].flatMap((user) => {
     const all = shown.filter((client) => client.user === user).sort((a, b) => a.toMs - b.toMs);
@@ -107,7 +103,17 @@ function checkClients({ endpoints, tls, call }: Survey): Remark[] {
     const problem = `The certificate of the client ${user} ${toMs < Date.now() ? 'expired' : 'expires'} at ${new Date(toMs).toISOString()}.`;
     return { problem, remedy: `Give all its hosts a new one. ${RENEW} ${user}` };
   });
-  return [...remarks, ...hidden.map(({ url }) => ({ reason: `${url} names no client to this login.` }))];
+  const unchecked = endpoints.filter(hidesClients).map(({ url }) => ({
+    reason: `${url} names its clients only to a login that may read all services, and only while it has a leader.`,
+  }));
+  return [...remarks, ...unchecked];
+}
+
+/** Whether a server takes clients' certificates, and has not said which. An earlier release does not tell when it has none. */
+function hidesClients({ metrics }: Endpoint): boolean {
+  const series = [...(metrics?.keys() ?? [])].join('\n');
+  const hasTold = metrics?.has('muster_certificate_clients') || series.includes('client",subject=');
+  return series.includes('port="client",kind="authority"') && !hasTold;
 }
 
 function isNamed(url: string, [leaf]: readonly X509Certificate[]): boolean {

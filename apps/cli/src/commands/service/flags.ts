@@ -30,7 +30,7 @@ export const EVENTS_FLAGS = {
   ...SERVICE_FLAGS,
   service: string('Only this service'),
   instance: string('Only the instances with this id'),
-  type: strings('Only these types, such as override,expired'),
+  type: strings('Only these types, such as override,expired or secret,access'),
   'by-operator': bool('print only what operators have changed'),
   since: string('Only this last period, such as 1h, or from this time on, such as 2026-12-31T20:00:00Z'),
   limit: int('The most past events to print', 100),

@@ -1,7 +1,7 @@
 /** What the servers have seen of services: their events and their traffic. */
 import type { EventType, RegistryEvent, TrafficBy } from '@muster/contract';
 import { getTraffic, listEvents } from '@muster/sdk/admin';
-import { formatStatuses } from '@muster/services';
+import { formatStatuses, wordEvent } from '@muster/services';
 import { isOutage } from '../../client/registry.ts';
 import type { Run } from '../../parser/command.ts';
 import { nameLayer } from '../../print/config-words.ts';
@@ -16,26 +16,28 @@ const PAGE_MAX = 1000;
 const WAIT_MS = 30_000;
 const RETRY_MS = 1000;
 
-function toCells({
-  time,
-  type,
-  service = '',
-  config,
-  instance = '',
-  from,
-  to,
-  ...said
-}: RegistryEvent): string[] {
-  const transition =
-    (from ?? to) === undefined ? undefined : [from, to ?? 'none'].filter(Boolean).join(' -> ');
-  const change =
-    type === 'registered' ? [said.version, to].filter(Boolean).join(' ') : (transition ?? said.version ?? '');
+/** These events have no value that changes, so they are told in words. */
+const WORDED_TYPES: readonly EventType[] = ['secret', 'access', 'backup', 'restore'];
+
+function describeChange(event: RegistryEvent): string {
+  const { type, version, from, to } = event;
+  if (WORDED_TYPES.includes(type)) {
+    const { subject, predicate } = wordEvent(event);
+    return `${subject} ${predicate}`;
+  }
+
+  if (type === 'registered') return [version, to].filter(Boolean).join(' ');
+  return (from ?? to) === undefined ? (version ?? '') : [from, to ?? 'none'].filter(Boolean).join(' -> ');
+}
+
+function toCells(event: RegistryEvent): string[] {
+  const { time, type, service = '', config, instance = '', ...said } = event;
   return [
     time,
     type,
     said.layer ? nameLayer(said.layer) : (config ?? said.origin ?? service),
     instance,
-    change,
+    describeChange(event),
     said.user ?? said.address ?? '',
     said.reason ?? '',
   ];

@@ -7,6 +7,7 @@ import {
   type ConfigSummary,
   DEFAULT_NAMESPACE,
   toConfigLayerKey,
+  toConfigSecretKey,
 } from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
 import { toLaneNamespace } from '@muster/services';
@@ -75,9 +76,19 @@ export async function loadSummary(name: string, signal: AbortSignal): Promise<Co
   return list.configs.find((config) => config.name === name) ?? null;
 }
 
+/** Asking for a secret without the permission is an event that alerts people, and merely opening a page must not cause it. */
+async function isForbiddenSecret({ name, ns, lane }: Layer, signal: AbortSignal): Promise<boolean> {
+  if (may('read', { key: toConfigSecretKey(name, toLaneNamespace(ns, lane)) })) return false;
+
+  const summary = await loadSummary(name, signal);
+  return summary?.secret === true && summary.layers.some((other) => isSameLayer(other, { name, ns, lane }));
+}
+
 /** Without `version`, it reads the current one. */
 export async function loadSource(layer: Layer, signal: AbortSignal, version?: number): Promise<SourceState> {
   try {
+    if (await isForbiddenSecret(layer, signal)) return 'hidden';
+
     const { body, header } = await call(configs.bytes(layer, { version }), signal);
     return {
       text: rawText(body),

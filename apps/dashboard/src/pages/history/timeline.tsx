@@ -26,6 +26,8 @@ const TYPES = {
   'deregistered,expired': 'Departures',
   expired: 'Expired leases',
   sync: 'Origins of imports',
+  secret: 'Reads of secrets, for admins',
+  'access,backup,restore': 'Access and backups, for admins',
 };
 const PERIODS = {
   '': 'Any time',

@@ -1,10 +1,10 @@
 import type { Origin } from '@muster/contract';
 import { getSyncStatus } from '@muster/sdk/admin';
+import { SYNC_STATES } from '@muster/services';
 import { getErrorStatus } from '../../api/errors.ts';
 import { permissions } from '../../api/permissions.ts';
 import { usePolled } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';
-import { SYNC_STATES } from '../../ui/describe-event.ts';
 import { href, namespace } from '../../ui/location.ts';
 import { Notice } from '../../ui/states.tsx';
 import { When } from '../config/when.tsx';

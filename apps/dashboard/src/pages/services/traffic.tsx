@@ -1,10 +1,15 @@
 /** Shows what callers report: as columns of a table, as a sentence, and as charts. */
 import type { RegistryEvent, Traffic, TrafficCounts, TrafficRow } from '@muster/contract';
-import { describeConnections, describeProblem, formatStatuses, isPlainTcp } from '@muster/services';
+import {
+  describeConnections,
+  describeProblem,
+  formatStatuses,
+  isPlainTcp,
+  wordEvent,
+} from '@muster/services';
 import { getErrorMessage } from '../../api/errors.ts';
 import type { Resource } from '../../api/resource.ts';
 import { Chart, FRACTIONS } from '../../ui/chart.tsx';
-import { wordEvent } from '../../ui/describe-event.ts';
 import { clockTime, duration, listSome, milliseconds, percent, rounded } from '../../ui/format.ts';
 import { Card } from '../../ui/layout.tsx';
 import { namespace } from '../../ui/location.ts';

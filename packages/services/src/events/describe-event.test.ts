@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RegistryEvent } from '@muster/contract';
-import { describeRoutes } from '@muster/services';
+import { describeRoutes } from '../routing/rules.ts';
 import { wordEvent } from './describe-event.ts';
 
 test('traffic rules are worded as what the service now does', () => {

@@ -1,7 +1,31 @@
 /** Says in words what an event means. */
-import { DEFAULT_NAMESPACE, type RegistryEvent } from '@muster/contract';
-import type { Tone } from './badge.tsx';
+import { DEFAULT_NAMESPACE, type EventType, type RegistryEvent } from '@muster/contract';
+import type { Condition } from '../status/conditions.ts';
+import { wordAccessEvent, wordBackupEvent, wordSecretEvent } from './describe-audit.ts';
 import { wordRules } from './describe-rules.ts';
+
+type Tone = Condition['tone'];
+
+const TYPES: Readonly<Record<EventType, true>> = {
+  registered: true,
+  deregistered: true,
+  expired: true,
+  health: true,
+  status: true,
+  updated: true,
+  override: true,
+  config: true,
+  rules: true,
+  rollout: true,
+  sync: true,
+  secret: true,
+  access: true,
+  backup: true,
+  restore: true,
+  gap: true,
+};
+
+export const EVENT_TYPES = Object.keys(TYPES) as readonly EventType[];
 
 /** The tones of the values of `health` and `status`. */
 const TONES = new Map<string | undefined, Tone>([
@@ -24,7 +48,7 @@ export const SYNC_STATES: Readonly<Record<string, string>> = {
 };
 
 /** The subject and the predicate make a sentence. The tone is that of the state to which the event has led. */
-type Wording = {
+export type Wording = {
   readonly subject: string;
   readonly predicate: string;
   readonly tone: Tone;
@@ -32,18 +56,8 @@ type Wording = {
   readonly byline?: string;
 };
 
-export function wordEvent({
-  type,
-  service,
-  instance,
-  version,
-  config,
-  layer,
-  state,
-  origin,
-  from,
-  to,
-}: RegistryEvent): Wording {
+export function wordEvent(event: RegistryEvent): Wording {
+  const { type, service, instance, version, config, layer, state, origin, from, to } = event;
   const subject =
     type === 'gap'
       ? 'Events'
@@ -77,9 +91,45 @@ export function wordEvent({
         : say(`sends ${to} of its calls to version ${version}`);
     case 'sync':
       return say(SYNC_STATES[to ?? ''] ?? 'is out of sync', to === 'synced' ? 'good' : 'bad');
+    case 'secret':
+      return wordSecretEvent(event, namePlace(layer));
+    case 'access':
+      return wordAccessEvent(event);
+    case 'backup':
+      return wordBackupEvent(event);
+    case 'restore':
+      return {
+        subject: 'The store',
+        predicate: 'was restored from a backup or from a copy, and may lack later changes',
+        tone: 'warn',
+      };
     case 'gap':
       return say('are missing: the store was compacted while no server was recording', 'warn');
+    default:
+      // A page may outlive an upgrade of its servers.
+      return {
+        subject: 'An event',
+        predicate: `of the type ${type satisfies never} was recorded`,
+        tone: 'neutral',
+      };
   }
+}
+
+/** Returns an event as plain text, with its namespace, its author and its reason. */
+export function formatEventSentence(event: RegistryEvent & { readonly ns?: string }): string {
+  const { ns = DEFAULT_NAMESPACE, user, address, reason } = event;
+  const { subject, predicate, byline = 'by' } = wordEvent(event);
+  const place = ns === DEFAULT_NAMESPACE ? '' : `In ${ns}: `;
+  const author =
+    (user ?? address) ? ` ${byline} ${user ?? 'somebody'}${address ? ` at ${address}` : ''}` : '';
+  const sentence = `${place}${subject} ${predicate}${author}`.replace(/\.$/, '');
+  return reason ? `${sentence}: "${reason}".` : `${sentence}.`;
+}
+
+/** Returns the words for a layer's namespace and lane, which are none for the default layer. */
+function namePlace(layer: RegistryEvent['layer']): string {
+  const place = layer?.lane ? `the lane ${layer.lane} of ${layer.ns}` : (layer?.ns ?? DEFAULT_NAMESPACE);
+  return place === DEFAULT_NAMESPACE ? '' : ` in ${place}`;
 }
 
 type Override = { readonly [Field in 'status' | 'weight' | 'tags']?: string };
@@ -116,8 +166,7 @@ function wordConfigEvent(
   say: (predicate: string, tone?: Tone) => Wording,
   { layer, state = 'promoted', to }: { [Name in 'layer' | 'state' | 'to']: RegistryEvent[Name] | undefined },
 ): Wording {
-  const place = layer?.lane ? `the lane ${layer.lane} of ${layer.ns}` : (layer?.ns ?? DEFAULT_NAMESPACE);
-  const where = place === DEFAULT_NAMESPACE ? '' : ` in ${place}`;
+  const where = namePlace(layer);
   if (to === undefined) return say(`was deleted as a configuration${where}`);
   if (state === 'promoted') return say(`was configured${where}: ${to}`);
 
