@@ -1,9 +1,9 @@
 /** Writes the JSON Schema of `muster.yaml`, for editors. `musterd up` checks the file with the same table of fields. */
-import { CONFIG_MEMBERS, FOLDER_FIELDS } from '../apps/musterd/src/application/configs.ts';
-import { CONDITIONS } from '../apps/musterd/src/application/dependencies.ts';
-import { SERVICE_FIELDS } from '../apps/musterd/src/application/fields.ts';
-import { HEALTHCHECK_MEMBERS } from '../apps/musterd/src/application/healthcheck.ts';
-import { ENV_FILE_MEMBERS } from '../apps/musterd/src/application/variables.ts';
+import { CONFIG_MEMBERS, FOLDER_FIELDS } from '../apps/musterd/src/definition/configs.ts';
+import { CONDITIONS } from '../apps/musterd/src/definition/dependencies.ts';
+import { SERVICE_FIELDS } from '../apps/musterd/src/definition/fields.ts';
+import { HEALTHCHECK_MEMBERS } from '../apps/musterd/src/definition/healthcheck.ts';
+import { ENV_FILE_MEMBERS } from '../apps/musterd/src/definition/variables.ts';
 import { ORIGIN_FIELDS } from '../apps/musterd/src/proxy/options.ts';
 import { CHECK_MEMBERS } from '../packages/contract/src/gen/names.ts';
 import type { Field, Fields } from '../packages/services/src/instance/instance-schema.ts';

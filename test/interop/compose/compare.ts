@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { readApplication } from '../../../apps/musterd/src/application/file.ts';
+import { readApplication } from '../../../apps/musterd/src/definition/file.ts';
 import { planLaunch } from '../../../apps/musterd/src/supervisor/launch.ts';
 import { generateProject, type Project } from './projects.ts';
 

@@ -94,6 +94,12 @@ export function isDefunct(group: number): boolean {
   return all.length > 0 && !all.some((entry) => entry.group === group);
 }
 
+/** Returns the id of the user as which a process opens files. Only Linux tells. */
+export function findUser(pid: number): number | undefined {
+  const [, uid] = /^Uid:.*\s(\d+)$/m.exec(procFile(pid, 'status')) ?? [];
+  return uid === undefined ? undefined : Number(uid);
+}
+
 /** Only Linux tells. */
 export function findOwnSession(): string | undefined {
   return readProcess(process.pid)?.session;

@@ -1,7 +1,7 @@
 import type { Environment, Say, ServiceSpec } from '@muster/supervisor';
 import { formatClientName, openRegistry } from '../client/registry-client.ts';
+import { LOGIN_VARIABLE } from '../definition/service.ts';
 import { type Access, Agent } from '../supervisor/agent.ts';
-import { LOGIN_VARIABLE } from './service.ts';
 
 /** Services share a client if these variables of theirs are equal. */
 const CLIENT_VARIABLE = new RegExp(

@@ -17,16 +17,16 @@ import {
   type Stop,
   Supervisor,
 } from '@muster/supervisor';
+import { sortByDependencies } from '../definition/dependencies.ts';
+import { readApplication, readDependencyGraph } from '../definition/file.ts';
+import type { Source } from '../definition/service.ts';
 import { freePort } from '../process/ports.ts';
 import { createHost } from '../supervisor/host.ts';
 import { Agents } from './agents.ts';
 import type { Requester } from './control.ts';
-import { sortByDependencies } from './dependencies.ts';
-import { readApplication, readDependencyGraph } from './file.ts';
 import type { Output } from './output.ts';
 import { findFolderOfLink, resolveLinks } from './release-link.ts';
 import { describeReplica, type Row } from './rows.ts';
-import type { Source } from './service.ts';
 
 /** What `musterd exec` needs to run a program as `up` would. */
 export type ServiceContext = {

@@ -20,10 +20,10 @@ import { configs, send } from '@muster/sdk/admin';
 import { awaitChange, isOutage, toPoll } from '@muster/sdk/config-change';
 import { foregroundClock, nodeClock } from '@muster/sdk/node-clock';
 import type { Say, ServiceSpec } from '@muster/supervisor';
+import { readFileConfigs } from '../definition/file.ts';
+import type { Source } from '../definition/service.ts';
 import type { Application } from './application.ts';
 import { isSelected, type Selection } from './config-selection.ts';
-import { readFileConfigs } from './file.ts';
-import type { Source } from './service.ts';
 
 /** The folder is read again and again, which also works behind links, on mounted volumes, and before it exists. */
 const POLL_MS = 200;

@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import type { ServiceSpec } from '@muster/supervisor';
+import { readApplication, readFileConfigs } from '../definition/file.ts';
 import { planLaunch } from '../supervisor/launch.ts';
 import { isSelected } from './config-selection.ts';
-import { readApplication, readFileConfigs } from './file.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'configs-'));
 const file = join(folder, 'muster.yaml');

@@ -12,6 +12,7 @@ import {
   MainLoop,
 } from '@muster/supervisor';
 import { formatClientName, openRegistry } from '../client/registry-client.ts';
+import { clearVariables } from '../definition/spec.ts';
 import type { CommandBody } from '../process/command.ts';
 import { type Access, Agent } from '../supervisor/agent.ts';
 import { ConfigDelivery } from '../supervisor/config-delivery.ts';
@@ -21,7 +22,6 @@ import { describeFailedStart } from '../supervisor/program.ts';
 import type { ServiceContext } from './application.ts';
 import { findUp, LANE_FLAG } from './commands.ts';
 import { ask, askOn, isOwn } from './control.ts';
-import { clearVariables } from './spec.ts';
 
 /** These variables describe the user's terminal, which may differ from that of `up`. */
 const TERMINAL_VARIABLES = ['TERM', 'COLORTERM', 'COLUMNS', 'LINES', 'NO_COLOR', 'FORCE_COLOR'];

@@ -12,6 +12,8 @@ import {
   takesCalls,
 } from '@muster/supervisor';
 import { formatClientName, openRegistry, REGISTRY_FLAGS } from '../client/registry-client.ts';
+import { parseService, SERVICE_FLAGS, SERVICE_USAGE } from '../definition/flags.ts';
+import { clearVariables } from '../definition/spec.ts';
 import type { Invocation } from '../process/command.ts';
 import { takeOverNotification } from '../process/systemd.ts';
 import { readAllowedOrigins } from '../proxy/options.ts';
@@ -20,8 +22,6 @@ import { convertToFailure } from '../supervisor/failure.ts';
 import { awaitEnding, exitLike, passSignals, say } from '../supervisor/foreground.ts';
 import { createHost } from '../supervisor/host.ts';
 import { countOtherVersions, readProgress } from '../supervisor/rollouts.ts';
-import { parseService, SERVICE_FLAGS, SERVICE_USAGE } from './flags.ts';
-import { clearVariables } from './spec.ts';
 
 export const RUN = {
   usage: SERVICE_USAGE,

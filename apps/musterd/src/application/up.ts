@@ -7,6 +7,9 @@ import { findRegistry } from '@muster/sdk/project';
 import { checkValues } from '@muster/services';
 import { DEADLINES, type Replica, type Say, type ServiceSpec, type Stop } from '@muster/supervisor';
 import { endpoints, Project } from '../client/project.ts';
+import { readApplication, readFileOrigins } from '../definition/file.ts';
+import { LOGIN_VARIABLE, type Source } from '../definition/service.ts';
+import { clearVariables } from '../definition/spec.ts';
 import type { CommandBody, Invocation } from '../process/command.ts';
 import { ignoreUserSignals, onStop, watchTerminal } from '../process/stop-signals.ts';
 import { type Systemd, takeOverNotification } from '../process/systemd.ts';
@@ -18,12 +21,9 @@ import { convertToFailure } from '../supervisor/failure.ts';
 import { Application } from './application.ts';
 import { ConfigPublisher } from './config-publisher.ts';
 import { listRunning, serveControl } from './control.ts';
-import { readApplication, readFileOrigins } from './file.ts';
 import { Output } from './output.ts';
 import { findLogicalFolder } from './release-link.ts';
 import { formatTable } from './rows.ts';
-import { LOGIN_VARIABLE, type Source } from './service.ts';
-import { clearVariables } from './spec.ts';
 
 /** The table is shown after this long even if a service does not serve yet. */
 const SLOW_MS = 15_000;

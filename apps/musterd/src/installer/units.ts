@@ -4,9 +4,9 @@ import { userInfo } from 'node:os';
 import { basename, dirname, resolve } from 'node:path';
 import { bool, Failure, string } from '@muster/cli/command-line';
 import { DEADLINES, type ServiceSpec } from '@muster/supervisor';
-import { readApplication } from '../application/file.ts';
-import { parseService, SERVICE_FLAGS, SERVICE_USAGE } from '../application/flags.ts';
 import { findLogicalFolder } from '../application/release-link.ts';
+import { readApplication } from '../definition/file.ts';
+import { parseService, SERVICE_FLAGS, SERVICE_USAGE } from '../definition/flags.ts';
 import type { Command, Invocation } from '../process/command.ts';
 
 /** A start gets this long beyond the time after which the program counts as unhealthy, and a stop beyond the supervisor's limits. */

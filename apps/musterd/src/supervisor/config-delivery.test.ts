@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { ConfigSpec, ConfigValues, ServiceSpec } from '@muster/supervisor';
 import { until } from '../../../../test/support/until.ts';
-import { buildSpec } from '../application/spec.ts';
+import { buildSpec } from '../definition/spec.ts';
 import { ConfigDelivery, checkValues } from './config-delivery.ts';
 import { readConfigFlags } from './config-options.ts';
 
@@ -176,4 +176,15 @@ test('flags that do not fit together are refused', () => {
     [{ config: ['a=a'], configReload: ['SIGHUB'] }, /^--config-reload: expected a signal/],
   ] as const)
     assert.throws(() => readConfigFlags(flags), { message: problem, exitCode: 2 });
+});
+
+test('variables that are together too large for a start are refused', async () => {
+  const spec = declare(readConfigFlags({ config: ['flags'] }));
+  const check = (count: number) => {
+    const flags = Array.from({ length: count }, (_, index) => [`flag${index}`, 'x'.repeat(100_000)]);
+    return checkValues(spec, toValues(Object.fromEntries(flags)), describeLaunch).fault;
+  };
+  assert.equal(await check(2), undefined);
+  // Linux allows 6 MiB at most, whatever the limit of the stack.
+  assert.match((await check(64))?.reason ?? '', /together too large/);
 });

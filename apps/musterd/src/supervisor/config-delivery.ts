@@ -1,5 +1,7 @@
 /** Turns the values of a service's `configs` into files and variables, and runs the commands that see them. */
+import { spawn } from 'node:child_process';
 import { join } from 'node:path';
+import { findUser } from '@muster/cli/process-tree';
 import { ConfigMistake, hideNames, toVariables, writeConfig } from '@muster/configs/values';
 import { type ConfigSelection, decodeBinaryValue, getFormatOfFile } from '@muster/contract';
 import { FieldError } from '@muster/services';
@@ -22,6 +24,9 @@ import {
   planLaunch,
 } from './launch.ts';
 import { PrivateFolder } from './private-folder.ts';
+
+/** A shell or another wrapper adds some variables before it starts the program. */
+const SPARE_BYTES = 4096;
 
 /** Returns the format in which an entry asks for its layers as they were written. Plain JSON and texts arrive so anyway, and comments would break most readers of JSON. */
 export function findWrittenFormat({ target }: ConfigSpec): ConfigSelection['format'] {
@@ -59,6 +64,7 @@ export class ConfigDelivery implements ConfigFolder {
 
     try {
       const { files, variables } = convertValues(this.#spec, values);
+      this.#handOver();
       this.#folder?.write(files);
       this.#variables = variables;
       return undefined;
@@ -66,6 +72,10 @@ export class ConfigDelivery implements ConfigFolder {
       const { message } = error as Error;
       return { reason: error instanceof ConfigMistake ? message : `its files cannot be written: ${message}` };
     }
+  }
+
+  listRead(): readonly string[] {
+    return this.#folder?.listRead() ?? [];
   }
 
   /** Plans the start of the program itself. */
@@ -82,6 +92,25 @@ export class ConfigDelivery implements ConfigFolder {
       if (error instanceof FieldError) return { reason: error.message };
       throw error;
     }
+  }
+
+  /** Returns a fault if the system would not start a program with all of these variables. Only a start tells its limit. */
+  findExcess(): Fault | undefined {
+    if (Object.keys(this.#variables).length === 0) return undefined;
+
+    const { command, env } = this.plan();
+    try {
+      const args = ['--version', '--', ...command, ' '.repeat(SPARE_BYTES)];
+      spawn(process.execPath, args, { env, stdio: 'ignore' })
+        .on('error', () => {})
+        .kill('SIGKILL');
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'E2BIG')
+        return {
+          reason: 'its variables are together too large for this system: give the program a file instead',
+        };
+    }
+    return undefined;
   }
 
   runCheck(entry: ConfigSpec, command: CommandLine): Command {
@@ -116,6 +145,12 @@ export class ConfigDelivery implements ConfigFolder {
 
   remove(): void {
     this.#folder?.remove();
+  }
+
+  /** PgBouncer starts as root, changes its user, and reads its files as that user at a reload. */
+  #handOver(): void {
+    const uid = this.pid !== undefined && process.geteuid?.() === 0 ? findUser(this.pid) : undefined;
+    if (uid) this.#folder?.handOver(uid);
   }
 
   /** `MUSTER_CONFIG_FILE` is the file of `entry`, if that has one. */
@@ -160,7 +195,10 @@ export function checkValues(
 
     delivery = new ConfigDelivery(spec, describeLaunch(port));
     const isComplete = values.every(({ text }) => text !== undefined);
-    let fault = delivery.write(values) ?? (isComplete ? delivery.findUnsetVariable() : undefined);
+    let fault =
+      delivery.write(values) ??
+      (isComplete ? delivery.findUnsetVariable() : undefined) ??
+      delivery.findExcess();
 
     for (const [index, entry] of spec.configs.entries()) {
       if (fault || isCancelled) break;

@@ -1,9 +1,12 @@
 /** The private folder with the files of one instance, or of one check. */
 import {
+  chmodSync,
   closeSync,
   fchmodSync,
   fchownSync,
   fstatSync,
+  futimesSync,
+  lchownSync,
   lstatSync,
   mkdirSync,
   openSync,
@@ -44,6 +47,27 @@ export class PrivateFolder {
     }
   }
 
+  /** Lists the files that have been read since they were written. A file system that keeps no times of access lists none. */
+  listRead(): string[] {
+    const wasRead = (name: string) => orElse(() => lstatSync(join(this.path, name)).atimeMs > 0, false);
+    return [...this.#written.keys()].filter(wasRead);
+  }
+
+  /** Lets a program that has given up root read its files again. The folders stay root's, so that user cannot redirect a later write. */
+  handOver(uid: number): void {
+    if (!this.#isIntact()) return;
+
+    for (const name of this.#written.keys()) {
+      const folders = name.split('/').map((_, depth, parts) => join(this.path, ...parts.slice(0, depth)));
+      const path = join(this.path, name);
+      // The program's command has arranged the owners of any other.
+      if (![...folders, path].every(isOwnedByRoot)) continue;
+
+      for (const folder of folders) chmodSync(folder, lstatSync(folder).mode | 0o111);
+      lchownSync(path, uid, -1);
+    }
+  }
+
   /** If this fails, the watchdog tries again when the process ends. */
   remove(): void {
     this.#close();
@@ -71,6 +95,8 @@ export class PrivateFolder {
   }
 }
 
+const isOwnedByRoot = (path: string): boolean => lstatSync(path, { throwIfNoEntry: false })?.uid === 0;
+
 /** A new file is for its owner alone. A replaced one keeps the owner and the mode that the program's command may have given it. */
 function replaceFile(path: string, content: string | Uint8Array): void {
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
@@ -79,6 +105,8 @@ function replaceFile(path: string, content: string | Uint8Array): void {
   const descriptor = openSync(temporary, 'wx', 0o600);
   try {
     writeFileSync(descriptor, content);
+    // The next read sets the time of access, also with the usual mount option `relatime`.
+    futimesSync(descriptor, 0, new Date());
     if (before?.isFile()) {
       fchownSync(descriptor, before.uid, before.gid);
       fchmodSync(descriptor, before.mode & 0o777);

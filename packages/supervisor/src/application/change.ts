@@ -187,12 +187,25 @@ export class Change {
   }
 
   #awaitReload(): ChangeState | undefined {
-    const { fault, isDone, isBroken } = this.#reload as Reload;
-    if (fault !== undefined) this.#fail(fault);
+    const { fault, isDone, isBroken, isIgnored } = this.#reload as Reload;
+    // The values that end a trial are not at fault, and the program must not keep those of the trial.
+    const isStuck = isIgnored && hasTrial(this.#before) && !hasTrial(this.#values);
+    if (fault !== undefined && !isStuck) this.#fail(fault);
     if (!isDone) return undefined;
 
+    if (isStuck && !this.#isCancelled) return this.#chooseWayBack();
     if (!this.#hasFailed || this.#isCancelled) return 'leaving';
     return isBroken ? 'repairing' : 'recovering';
+  }
+
+  /** The wait for the program was long, so other values may be due by now. */
+  #chooseWayBack(): ChangeState | undefined {
+    const due = this.reader.findDue(this.#instance);
+    if (!due || !haveSameTexts(due, this.#values)) return 'leaving';
+
+    const isOnItsOwn = this.#mustRetreatAlone(this.#instance, due);
+    if (isOnItsOwn === undefined) return undefined;
+    return isOnItsOwn ? 'relaunching' : 'replacing';
   }
 
   #startReplacement(): void {

@@ -2,6 +2,7 @@ import type { Reader } from '../configs/reader.ts';
 import type { Host } from '../core/host.ts';
 import type { MainLoop } from '../core/main-loop.ts';
 import { Change } from './change.ts';
+import type { Replica } from './replica.ts';
 import type { ReplicaSet } from './replica-set.ts';
 
 /** Keeps the replicas up to date with their `configs`, one replica of a service at a time. */
@@ -59,9 +60,13 @@ export class Changes {
       return false;
     }
 
-    reader.watch(replica.instance, isUnderWay);
+    reader.watch(replica.instance, isUnderWay || this.#hasPredecessor(replica));
     if (this.#isReserved(key)) change?.yield();
     if (this.#isReserved(key) || this.isChanging(key)) return false;
+
+    // A trial may be withdrawn, and its program then runs a second time. That is for servers, and for programs that have no other value.
+    const isAboutToStart = replica.instance.state === 'pending' && !replica.isHeld;
+    if (isAboutToStart && !reader.history.hasListened) return false;
 
     if (reader.hasLostValue(replica.instance)) replica.renew();
     const values = reader.findDue(replica.instance);
@@ -70,5 +75,12 @@ export class Changes {
     this.#latest.set(key, new Change(this.#loop, this.#host, this.#replicas, replica, values));
     this.#replicas.putLast(reader);
     return true;
+  }
+
+  /** A change that was handed over has ended before its old instance. */
+  #hasPredecessor(replica: Replica): boolean {
+    return this.#replicas.all.some(
+      (other) => other !== replica && other.reader === replica.reader && !other.instance.hasEnded,
+    );
   }
 }

@@ -84,8 +84,8 @@ export class ReplicaSet {
     const known = siblings.find((reader) => reader.index === index);
     if (known) return known;
 
-    const history =
-      siblings[0]?.history ?? new History(this.#loop, this.#host, spec, this.getFailures(spec.key));
+    const memory = { failures: this.getFailures(spec.key), startTime: this.getStartTime(spec.key) };
+    const history = siblings[0]?.history ?? new History(this.#loop, this.#host, spec, memory);
     const reader = new Reader(this.#loop, this.#host, history, index);
     this.readers = [...this.readers, reader];
     return reader;

@@ -5,7 +5,8 @@ import { describeEnding, type Ending, type Host, type Say } from '../core/host.t
 import type { MainLoop } from '../core/main-loop.ts';
 import { type ServiceSpec, spellField, takesCalls } from '../core/service-spec.ts';
 import { StateMachine } from '../core/state-machine.ts';
-import { type Delivery, Instance } from '../instance/instance.ts';
+import { Instance } from '../instance/instance.ts';
+import type { Delivery } from '../instance/instance-state.ts';
 import type { StartTime } from '../instance/start-time.ts';
 import type { Stop } from '../instance/stop.ts';
 

@@ -6,7 +6,8 @@ import { Notices } from '../core/notices.ts';
 import { Poll } from '../core/poll.ts';
 import { type ServiceSpec, speaksHttp, spellField, takesCalls } from '../core/service-spec.ts';
 import { StateMachine } from '../core/state-machine.ts';
-import type { Delivery, Instance } from '../instance/instance.ts';
+import type { Instance } from '../instance/instance.ts';
+import type { Delivery } from '../instance/instance-state.ts';
 import { findObstacle } from './order.ts';
 import type { Obstacle, Replica } from './replica.ts';
 import { checkPortFree, haveStopped, listCut, type ReplicaSet } from './replica-set.ts';
@@ -153,7 +154,9 @@ export class Restart {
   get #usualTimeoutMs(): number {
     // A migration that is cut off may leave its work half done.
     if (this.#spec.kind === 'job') return Number.POSITIVE_INFINITY;
-    return this.#replicas.getStartTime(this.#spec.key).findTimeoutMs(this.#spec);
+
+    const startTime = this.#replicas.getStartTime(this.#spec.key);
+    return this.#options.change ? startTime.findPatienceMs(this.#spec) : startTime.findTimeoutMs(this.#spec);
   }
 
   async #prepare(): Promise<void> {
@@ -465,7 +468,8 @@ export class Restart {
       this.#say(`${replica.instance.id} is starting with the earlier settings`);
       // Newer values wait for a change of their own, which has a turn and a proof.
       const isSound = instance.hasServed && !instance.delivery.isOnProbation;
-      replica.start(false, this.#options.change && isSound ? instance.delivery : undefined);
+      const earlier = replica.reader?.history.prepareStart(instance.delivery.values);
+      replica.start(false, this.#options.change && isSound ? earlier : undefined);
     }
   }
 

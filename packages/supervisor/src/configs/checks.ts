@@ -84,8 +84,8 @@ export class Checks {
   }
 
   #start(values: ConfigValues): Check {
-    // A replica waits for at most two checks: that of an offer, and that of the values to take.
-    const limit = 2 * this.#spec.replicas + 2;
+    // A replica waits for two checks: that of an offer, and that of the values to take. A start may need those of its fallbacks too.
+    const limit = 2 * this.#spec.replicas + 4;
     if (this.#recent.length >= limit) this.#recent.shift()?.command.cancel();
 
     const command = new TimedCommand(this.#loop, this.#configs.check(this.#spec, values), 'check');

@@ -19,6 +19,10 @@ export class Failures {
   /** The failures since the last `forgive`. */
   #unforgiven: readonly Failure[] = [];
 
+  isSuspect({ versions }: ConfigValue): boolean {
+    return this.#all.some(({ suspects }) => suspects.includes(versions));
+  }
+
   /** Returns false if the failure was known, and has not been forgiven. */
   add(failure: Failure): boolean {
     if (this.#unforgiven.some((known) => haveSameSuspects(known, failure))) return false;

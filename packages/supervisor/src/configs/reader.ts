@@ -6,10 +6,14 @@ import {
   describeEnding,
   type Host,
 } from '../core/host.ts';
-import type { MainLoop } from '../core/main-loop.ts';
+import type { MainLoop, Task } from '../core/main-loop.ts';
+import { adviseKinds, spellField } from '../core/service-spec.ts';
+import { StateMachine } from '../core/state-machine.ts';
 import { Past } from '../evidence/past.ts';
 import type { Side } from '../evidence/sampler.ts';
-import type { Delivery, Instance } from '../instance/instance.ts';
+import type { Instance } from '../instance/instance.ts';
+import type { Delivery } from '../instance/instance-state.ts';
+import { Choice } from './choice.ts';
 import { Entry } from './entry.ts';
 import type { Failure } from './failures.ts';
 import type { History } from './history.ts';
@@ -23,6 +27,19 @@ import {
   NO_VALUE,
 } from './values.ts';
 
+type ReaderState =
+  /** The replica has not asked for its values yet. */
+  | 'idle'
+  /** The registry has yet to name the promoted values, and no program starts with cached ones. */
+  | 'hearing'
+  /** The program gets the values that the registry names. */
+  | 'following'
+  /** The program runs, and its service has never opened its port. It may be a job, so no change replaces it. */
+  | 'sparing'
+  /** The latest program has crashed, and no other has started since. */
+  | 'crashed'
+  | 'closed';
+
 /**
  * Follows the `configs` of one replica of a service, decides which values its program is to have, and answers the registry.
  * It stays when a change replaces the replica, so that a rollout sees one reader throughout.
@@ -35,18 +52,18 @@ export class Reader {
   readonly #loop: MainLoop;
   readonly #host: Host;
   readonly #entries: readonly Entry[];
-  /** The instances that have been ready for a moment, and those whose end has been evaluated. */
-  readonly #proven = new WeakSet<Instance>();
-  readonly #evaluated = new WeakSet<Instance>();
-  /** The instances that had yet to serve, and were due for other values, when they were last seen running. */
-  readonly #overtaken = new WeakSet<Instance>();
-  /** The last values that each instance could not be changed to. */
-  readonly #givenUp = new WeakMap<Instance, ConfigValues>();
+  readonly #choice: Choice;
+  readonly #machine: StateMachine<ReaderState>;
   readonly #past = new Past();
-  #openedAtMs: number | undefined;
+  /** The instance that the registry knows as the reader's. */
   #namedId: string | undefined;
+  /** Whether the registry has accepted a connection when the reader began. */
+  #reachability: Task<boolean> | undefined;
   /** The latest instance whose program was started. */
   #latest: Instance | undefined;
+  /** The instance that has led to the state `crashed`. */
+  #crashed: Instance | undefined;
+  #isClosed = false;
 
   constructor(loop: MainLoop, host: Host, history: History, index: number) {
     this.history = history;
@@ -54,6 +71,16 @@ export class Reader {
     this.#loop = loop;
     this.#host = host;
     this.#entries = history.spec.configs.map((spec) => new Entry(loop, spec));
+    this.#choice = new Choice(this.#entries, history);
+    const unlessClosed = (next: () => ReaderState | undefined) => () => (this.#isClosed ? 'closed' : next());
+    this.#machine = new StateMachine<ReaderState>(loop, 'idle', {
+      idle: { next: unlessClosed(() => (this.#namedId === undefined ? undefined : 'hearing')) },
+      hearing: { enter: () => this.#subscribe(), next: unlessClosed(() => this.#awaitPromoted()) },
+      following: { next: unlessClosed(() => this.#follow()) },
+      sparing: { next: unlessClosed(() => (this.#mayBeJob ? undefined : 'following')) },
+      crashed: { enter: () => this.#evaluateCrash(), next: unlessClosed(() => this.#awaitSuccessor()) },
+      closed: { enter: () => this.#unsubscribe() },
+    });
   }
 
   /** When a promoted value has last changed. */
@@ -61,53 +88,43 @@ export class Reader {
     return Math.max(...this.#entries.map(({ promotedAtMs }) => promotedAtMs));
   }
 
-  /** Begins to follow. Only the first call counts. A job cannot be changed while it runs, so no rollout hears of it. */
+  /** Begins to follow. Only the first call counts. */
   open(instanceId: string): void {
-    if (this.#openedAtMs !== undefined) return;
-    this.#openedAtMs = this.#loop.nowMs;
-    this.#namedId = instanceId;
-
-    const { spec, working } = this.history;
-    const name = spec.kind === 'job' ? undefined : { id: this.#host.createId(spec), instanceId };
-    for (const [index, entry] of this.#entries.entries()) {
-      const saved = working[index]?.text === undefined ? undefined : working[index];
-      entry.open(this.#host, spec, name, saved, () => this.history.withdraw(index));
-    }
+    this.#namedId ??= instanceId;
+    this.#catchUp();
   }
 
   close(): void {
-    for (const entry of this.#entries) entry.close();
+    this.#isClosed = true;
+    this.#catchUp();
   }
 
   /** Returns what a program starts with outside a change, or a clause that says what it waits for. Returns `undefined` during a short wait. */
   chooseStart(): Delivery | string | undefined {
-    const { history } = this;
-    const hasHeard = this.#entries.every(({ promoted }) => promoted);
-    const patientUntilMs = (this.#openedAtMs ?? 0) + DEADLINES.config.firstValueMs;
-    if (!(hasHeard || this.#loop.hasReached(patientUntilMs)) || !this.#hasGathered()) return undefined;
+    if (this.#machine.state === 'hearing' || !this.#hasGathered()) return undefined;
 
-    // The way back must be safe. Other values wait for a change of their own, which has a turn and a proof.
-    if (this.#hasFailedProbation() && history.hasFallback) return history.admit(history.working);
-
-    const values = this.#entries.map(({ promoted }, index) =>
-      this.#chooseUsable([promoted], [history.working[index], promoted]),
-    );
-    const lacking = this.#entries.find((_, index) => values[index]?.text === undefined);
+    const newest = this.#choice.findNewest();
+    const lacking = this.#entries.find((_, index) => newest[index]?.text === undefined);
     if (lacking) return describeLack(lacking);
 
-    const verdict = history.findVerdict(values);
-    if (!verdict) return undefined;
-    if (verdict.refusal === undefined) return history.admit(values);
+    let obstacle: string | undefined;
+    for (const values of this.#choice.listStarts(this.#hasFailedProbation())) {
+      const verdict = this.history.findVerdict(values);
+      if (!verdict) return undefined;
+      if (verdict.refusal === undefined) return this.#admit(values);
 
-    const changed = listChanged(values, history.working);
-    this.#blame(changed, { state: 'refused', reason: verdict.refusal });
-    return history.hasFallback ? undefined : `it refuses ${describeVersions(changed)}: ${verdict.refusal}`;
+      const unproven = this.#choice.listSuspects(values);
+      const suspects = unproven.length > 0 ? unproven : values;
+      this.#blame(suspects, { state: 'refused', reason: verdict.refusal });
+      obstacle = `it refuses ${describeVersions(suspects)}: ${verdict.refusal}`;
+    }
+    return obstacle;
   }
 
   /** Returns the values to change the instance to, once they have passed the checks. */
   findDue(instance: Instance): ConfigValues | undefined {
-    if (this.#openedAtMs === undefined || this.history.spec.kind === 'job') return undefined;
-    const values = this.#findTarget(instance);
+    if (!this.#takesPart || this.#machine.state === 'sparing') return undefined;
+    const values = this.#choice.findTarget(instance);
     if (!this.#hasGathered() || !this.#needsChange(instance, values)) return undefined;
 
     const verdict = this.history.findVerdict(values);
@@ -120,47 +137,40 @@ export class Reader {
 
   /** Tells whether the instance runs with the first value that its service has had, and that value's trial has ended badly. */
   hasLostValue(instance: Instance): boolean {
-    return instance.isRunning && this.#hasGathered() && !isComplete(this.#findTarget(instance));
+    return instance.isRunning && this.#hasGathered() && !isComplete(this.#choice.findTarget(instance));
   }
 
-  /** Tells whether other values may mend a crash of the instance: the earlier ones, or newer ones that it was still to get. */
-  hasAlternative(instance: Instance): boolean {
-    return instance.delivery.isOnProbation || this.#overtaken.has(instance);
+  /** Tells whether earlier values may mend a crash of the instance. A program that ends well without ever opening its port has done its job. */
+  hasAlternative({ delivery, ending }: Instance): boolean {
+    return delivery.isOnProbation && (ending?.status !== 0 || this.history.hasListened);
   }
 
-  /** Tells whether a change from the values `before` has lost its purpose, as after a rollback. A change that is only outdated is finished first. */
+  /** `Choice.isWithdrawn` explains it. */
   isWithdrawn(values: ConfigValues, before: ConfigValues): boolean {
-    if (!this.#hasGathered()) return false;
-    return this.#entries.some(({ wanted, promoted }, index) => {
-      const value = values[index] ?? NO_VALUE;
-      const { text } = this.#chooseUsable([wanted, promoted], [value]);
-      return text !== value.text && (value.isTrial || text === before[index]?.text);
-    });
+    return this.#hasGathered() && this.#choice.isWithdrawn(values, before);
   }
 
   /** Records that an instance could not be changed to `values`, of which the `suspects` may be the cause. */
   giveUp(instance: Instance, values: ConfigValues, suspects: ConfigValues, outcome: Outcome): void {
-    this.#givenUp.set(instance, values);
+    instance.givenUp = values;
     this.#blame(suspects, outcome);
   }
 
   /** Puts the failure of an instance down to its values, if those are on probation. */
   noteHarm(instance: Instance): void {
     const { values, isOnProbation } = instance.delivery;
-    if (!isOnProbation) return;
-
-    const trials = values.filter(({ isTrial }) => isTrial);
-    const suspects = trials.length > 0 ? trials : listChanged(values, this.history.working);
-    this.#blame(suspects, { state: 'failed', reason: describeHarm(instance) });
+    if (isOnProbation)
+      this.#blame(this.#choice.listSuspects(values), { state: 'failed', reason: describeHarm(instance) });
   }
 
   /** Learns from the replica's present instance, and tells the registry. While `isChanging`, the change decides whether the values work. */
   watch(instance: Instance, isChanging: boolean): void {
-    if (this.#openedAtMs === undefined || this.history.spec.kind === 'job') return;
+    if (!this.#takesPart) return;
     if (instance.program) this.#latest = instance;
+    if (instance.url) this.history.hasListened = true;
     if (!isChanging) this.#confirm(instance);
-    this.#detectHarm(instance);
-    if (instance.isRunning) this.#detectOvertaking(instance);
+    if (this.#isHarmed(instance)) this.noteHarm(instance);
+    this.#catchUp();
 
     this.#name(instance);
     this.#consultSampler(instance);
@@ -168,6 +178,75 @@ export class Reader {
     for (const [index, entry] of this.#entries.entries())
       if (entry.wanted)
         entry.answer(entry.wanted, this.#chooseAnswer(instance, entry.wanted, index, isChanging));
+  }
+
+  /** A job cannot be changed while it runs, so no rollout hears of it. */
+  get #takesPart(): boolean {
+    const { state } = this.#machine;
+    return state !== 'idle' && state !== 'closed' && this.history.spec.kind !== 'job';
+  }
+
+  get #mayBeJob(): boolean {
+    const { spec, hasListened } = this.history;
+    return spec.kind === 'server' && !hasListened && this.#latest?.isRunning === true;
+  }
+
+  /** The caller acts on the state at once, so it cannot wait for the main loop. */
+  #catchUp(): void {
+    while (this.#machine.advance()) this.#loop.wake();
+  }
+
+  #subscribe(): void {
+    const { spec, working } = this.history;
+    const name = this.#takesPart
+      ? { id: this.#host.createId(spec), instanceId: this.#namedId as string }
+      : undefined;
+    for (const [index, entry] of this.#entries.entries()) {
+      const saved = working[index]?.text === undefined ? undefined : working[index];
+      entry.open(this.#host, spec, name, saved, () => this.history.withdraw(index));
+    }
+    this.#reachability = this.#loop.track(this.#host.registry.isReachable(spec));
+  }
+
+  #unsubscribe(): void {
+    for (const entry of this.#entries) entry.close();
+  }
+
+  #awaitPromoted(): ReaderState | undefined {
+    if (this.#entries.every(({ promoted }) => promoted)) return 'following';
+
+    const { firstValueMs, busyRegistryMs } = DEADLINES.config;
+    const isSilent = this.#entries.some(({ promoted, refusal }) => !promoted && !refusal);
+    const mayBeBusy = isSilent && this.#reachability?.value !== false;
+    const mayBeOutdated = mayBeBusy && isComplete(this.#choice.findNewest());
+    return this.#machine.hasLasted(mayBeOutdated ? busyRegistryMs : firstValueMs) ? 'following' : undefined;
+  }
+
+  #follow(): ReaderState | undefined {
+    if (this.#latest?.hasCrashed) return 'crashed';
+    return this.#mayBeJob ? 'sparing' : undefined;
+  }
+
+  #evaluateCrash(): void {
+    const instance = this.#latest as Instance;
+    this.#crashed = instance;
+    if (this.hasAlternative(instance)) this.noteHarm(instance);
+    // The program does not come up with the values that have worked either, so the promoted ones get another chance.
+    else if (!instance.hasWorked) this.history.failures.forgive();
+  }
+
+  #awaitSuccessor(): ReaderState | undefined {
+    return this.#latest === this.#crashed ? undefined : 'following';
+  }
+
+  /** Tells the user if the program does not get what the registry has. */
+  #admit(values: ConfigValues): Delivery {
+    const { spec, started } = this.history;
+    const others = values.filter(({ text }, index) => text !== this.#entries[index]?.promoted?.text);
+    const origin =
+      started && haveSameTexts(values, started) ? 'with which it has last started' : 'from its cache';
+    if (others.length > 0) this.#host.say(`${spec.key} starts with ${describeVersions(others)}, ${origin}`);
+    return this.history.admit(values);
   }
 
   #name({ id }: Instance): void {
@@ -197,30 +276,15 @@ export class Reader {
   #hasFailedProbation(): boolean {
     const latest = this.#latest;
     if (!latest?.delivery.isOnProbation) return false;
-    return latest.hasCrashed || this.#givenUp.has(latest);
+    return latest.hasCrashed || latest.givenUp !== undefined;
   }
 
   #hasGathered(): boolean {
     return this.#entries.every(({ gatheredAtMs }) => this.#loop.hasReached(gatheredAtMs));
   }
 
-  /** Returns the values that the instance should have. In place of one that has failed, it keeps its own if that is sound. */
-  #findTarget({ delivery, isRunning, hasServed }: Instance): ConfigValues {
-    const isSound = isRunning && hasServed && !delivery.isOnProbation;
-    const sound = isSound ? delivery.values : this.history.working;
-    return this.#entries.map(({ wanted, promoted }, index) =>
-      this.#chooseUsable([wanted, promoted], [sound[index]]),
-    );
-  }
-
-  /** Returns the first of `candidates` that exists and has not failed, or else the first of `fallbacks` that exists. */
-  #chooseUsable(candidates: Candidates, fallbacks: Candidates): ConfigValue {
-    const usable = candidates.filter((value) => value && !this.#findFailure(value));
-    return [...usable, ...fallbacks].find((value) => value?.text !== undefined) ?? NO_VALUE;
-  }
-
   #needsChange(instance: Instance, values: ConfigValues): boolean {
-    const givenUp = this.#givenUp.get(instance);
+    const { givenUp, startTime, startedAtMs = 0 } = instance;
     if (!isComplete(values) || (givenUp && areSameVersions(values, givenUp))) return false;
     // The next start takes the promoted values by itself.
     if (!instance.isRunning) return hasTrial(values);
@@ -228,7 +292,7 @@ export class Reader {
 
     // A program that is about to serve can be reloaded, and is a measure for its successor.
     if (instance.state === 'serving') return true;
-    const patientUntilMs = (instance.startedAtMs ?? 0) + DEADLINES.config.startingMs;
+    const patientUntilMs = startedAtMs + Math.max(DEADLINES.config.startingMs, startTime.ampleMs);
     return !instance.awaitsRegistry && this.#loop.hasReached(patientUntilMs);
   }
 
@@ -236,7 +300,10 @@ export class Reader {
   #confirm(instance: Instance): void {
     const { delivery } = instance;
     const works = instance.hasBeenReadyFor(DEADLINES.restart.minReadyMs);
-    if (works) this.#proven.add(instance);
+    const isLaunch = [instance.launchValues, this.history.working].every((known) =>
+      haveSameTexts(known, delivery.values),
+    );
+    if (works && isLaunch && !delivery.isOnProbation) this.history.noteStart();
 
     const values = delivery.values.map((value, index) => {
       const wanted = this.#entries[index]?.wanted;
@@ -259,27 +326,13 @@ export class Reader {
     });
   }
 
-  #detectHarm(instance: Instance): void {
-    const { delivery, hasCrashed, isUnhealthy, awaitsRegistry } = instance;
-    if (hasCrashed || (isUnhealthy && !awaitsRegistry)) this.noteHarm(instance);
-
-    // The program does not come up with the values that have worked either, so the promoted ones get another chance.
-    const hasFailedAnyway = hasCrashed && !delivery.isOnProbation && !this.#proven.has(instance);
-    if (!hasFailedAnyway || this.#evaluated.has(instance)) return;
-    this.#evaluated.add(instance);
-    this.history.failures.forgive();
+  #isHarmed({ spec, isUnhealthy, awaitsRegistry, hasServed, startTime, startedAtMs = 0 }: Instance): boolean {
+    if (!isUnhealthy || awaitsRegistry) return false;
+    return hasServed || this.#loop.hasReached(startedAtMs + startTime.findPatienceMs(spec));
   }
 
-  #detectOvertaking(instance: Instance): void {
-    const isOutdated = !haveSameTexts(this.#findTarget(instance), instance.delivery.values);
-    if (isOutdated && !instance.hasServed) this.#overtaken.add(instance);
-    else this.#overtaken.delete(instance);
-  }
-
-  /** Only a value that the registry still names can be a suspect. */
   #blame(changed: ConfigValues, { state, reason }: Outcome): void {
-    const current = this.#listCurrentVersions();
-    const suspected = changed.filter(({ versions }) => current.includes(versions));
+    const suspected = this.#choice.keepCurrent(changed);
     const suspects = suspected.map(({ versions }) => versions);
     if (suspects.length === 0 || !this.history.failures.add({ suspects, state, reason })) return;
 
@@ -288,20 +341,13 @@ export class Reader {
     this.#loop.wake();
   }
 
-  #findFailure(value: ConfigValue): Failure | undefined {
-    return this.history.failures.find(value, this.#listCurrentVersions());
-  }
-
-  #listCurrentVersions(): string[] {
-    return this.#entries.flatMap(({ wanted, promoted }) =>
-      [wanted, promoted].flatMap((value) => value?.versions ?? []),
-    );
-  }
-
   /** The offers of all entries are checked together, because one file may include another. */
   #answerOffers(instance: Instance): void {
     if (!this.#entries.some(({ offer }) => offer)) return;
-    const checked = this.#checkOffers(this.#findTarget(instance));
+    const checked = this.#checkOffers(this.#choice.findTarget(instance));
+    // The registry would choose a reader that has accepted for the trial.
+    if (this.#machine.state === 'sparing' && checked.state !== 'refused') return;
+
     const isEarly = checked.state === 'accepted' && instance.isReady && instance.sampler?.isInDoubt;
     const answer: ConfigAnswer = isEarly ? { state: 'checking' } : checked;
     for (const entry of this.#entries) {
@@ -323,17 +369,24 @@ export class Reader {
 
   #chooseAnswer(instance: Instance, wanted: ConfigValue, index: number, isChanging: boolean): ConfigAnswer {
     const { values, isOnProbation } = instance.delivery;
-    const target = this.#findTarget(instance);
+    const target = this.#choice.findTarget(instance);
     if (wanted.text === undefined) {
       if (target[index]?.text !== undefined) return { state: 'refused', reason: NEEDS_VALUE };
       return { state: values[index]?.text === undefined ? 'taken' : 'taking' };
     }
 
-    const isServed = !isChanging && values[index]?.text === wanted.text && this.#proven.has(instance);
+    const isServed = !isChanging && values[index]?.text === wanted.text && instance.hasWorked;
     if (isServed && !isOnProbation) return { state: 'taken' };
 
-    const failure = this.#findFailure(wanted);
+    const failure = this.#choice.findFailure(wanted);
     if (failure) return { state: failure.state, reason: failure.reason };
+
+    // No rollout is to wait for a program that may never serve.
+    if (this.#machine.state === 'sparing' && instance.isUnhealthy && !hasTrial(values))
+      return {
+        state: 'refused',
+        reason: `the program has never opened its port, so it is not started again. ${adviseKinds(instance.spec)}`,
+      };
 
     // A program that waits for another entry has nothing to show, and the change of that entry may wait for this answer.
     const isWaiting = !isChanging && instance.state === 'pending';
@@ -343,7 +396,6 @@ export class Reader {
 }
 
 type Outcome = Omit<Failure, 'suspects'>;
-type Candidates = readonly (ConfigValue | undefined)[];
 
 const NEEDS_VALUE = 'the program needs a value, and keeps the one that it has';
 
@@ -355,8 +407,11 @@ function describeLack({ spec: { source }, promoted, refusal }: Entry): string {
 }
 
 /** The output of a program or of its health check may hold a secret, so none of it goes to the registry. */
-export function describeHarm({ ending, hasRegressed, hasServed }: Instance): string {
+export function describeHarm({ spec, startTime, ending, hasRegressed, hasServed }: Instance): string {
   if (ending) return describeEnding(ending);
   if (hasRegressed) return 'the program answers with an error where its predecessor does not';
-  return hasServed ? 'the program has become unhealthy' : 'the program did not become ready';
+  if (hasServed) return 'the program has become unhealthy';
+
+  const advice = `${spellField(spec, 'start_period')} allows more`;
+  return `the program did not become ready within ${startTime.findPatienceMs(spec) / 1000} s (${advice})`;
 }

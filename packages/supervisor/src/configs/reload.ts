@@ -4,7 +4,8 @@ import type { MainLoop, Task } from '../core/main-loop.ts';
 import { Poll } from '../core/poll.ts';
 import { type ConfigSpec, type ServiceSpec, speaksHttp, takesCalls } from '../core/service-spec.ts';
 import { StateMachine } from '../core/state-machine.ts';
-import type { Delivery, Instance } from '../instance/instance.ts';
+import type { Instance } from '../instance/instance.ts';
+import type { Delivery } from '../instance/instance-state.ts';
 import { TimedCommand } from './checks.ts';
 import { describeFault } from './values.ts';
 
@@ -15,6 +16,8 @@ type ReloadState =
   | 'telling'
   /** The program gets a moment to read its files. */
   | 'settling'
+  /** That moment has passed, and the program has yet to read some of them. */
+  | 'reading'
   /** The program has yet to show that it still serves. */
   | 'proving'
   /** The new files have failed, so the same steps follow with the old ones. */
@@ -34,12 +37,14 @@ export function canReload({ spec, isReady, delivery }: Instance, values: ConfigV
   return isReady && listChangedEntries(spec, values, delivery.values).every(({ reload }) => reload);
 }
 
-/** Gives a running program new files. If it does not serve with them, it gets its old files back. */
+/** Gives a running program new files. If it does not read them, or does not serve with them, it gets its old files back. */
 export class Reload {
   /** Why the new files have failed. It quotes no secret. */
   fault: string | undefined;
   /** Whether the program does not serve with its old files either. */
   isBroken = false;
+  /** Whether the fault is that the program has not read the new files. */
+  isIgnored = false;
 
   readonly #loop: MainLoop;
   readonly #instance: Instance;
@@ -48,6 +53,8 @@ export class Reload {
   readonly #values: ConfigValues;
   readonly #baseline: Task<boolean>;
   #remaining: NonNullable<ConfigSpec['reload']>[] = [];
+  /** The files that the program must read. */
+  #dueFiles: readonly string[];
   #command: TimedCommand | undefined;
   #examination: Poll<{ readonly problem: string | undefined }> | undefined;
   #problem: string | undefined;
@@ -58,14 +65,19 @@ export class Reload {
     this.#instance = instance;
     this.#before = instance.delivery;
     this.#values = values;
+    const targets = listChangedEntries(instance.spec, values, this.#before.values).map(
+      ({ target }) => target,
+    );
+    this.#dueFiles = instance.loadedFiles.filter((file) => targets.includes(file));
     const isComparable = takesCalls(instance.spec) && speaksHttp(instance.spec);
     this.#baseline = loop.track(isComparable ? instance.answersWell() : Promise.resolve(false));
     this.#machine = new StateMachine<ReloadState>(loop, 'asking', {
       asking: { next: () => this.#awaitBaseline() },
       telling: { enter: () => this.#replaceFiles(), next: () => this.#detectEnd() ?? this.#tell() },
       settling: { next: () => this.#detectEnd() ?? this.#awaitSettling() },
+      reading: { enter: () => this.#examine(), next: () => this.#detectEnd() ?? this.#awaitReading() },
       proving: { enter: () => this.#examine(), next: () => this.#detectEnd() ?? this.#awaitProof() },
-      undoing: { next: () => 'telling' },
+      undoing: { enter: () => this.#excuseUnread(), next: () => 'telling' },
       done: { enter: () => this.#finish() },
     });
   }
@@ -117,7 +129,35 @@ export class Reload {
   }
 
   #awaitSettling(): ReloadState | undefined {
-    return this.#machine.hasLasted(DEADLINES.restart.minReadyMs) ? 'proving' : undefined;
+    if (!this.#machine.hasLasted(DEADLINES.restart.minReadyMs)) return undefined;
+    return this.#listUnread().length > 0 ? 'reading' : 'proving';
+  }
+
+  #awaitReading(): ReloadState | undefined {
+    // The requests of an examination reach a program that reads its files for each request.
+    this.#examination?.takeNew(DEADLINES.slowPollMs);
+    const unread = this.#listUnread();
+    if (unread.length === 0) return 'settling';
+
+    const limitMs = this.#instance.spec.startPeriodMs ?? DEADLINES.config.commandMs;
+    if (!this.#machine.hasLasted(limitMs)) return undefined;
+
+    this.isIgnored ||= this.fault === undefined;
+    const causes = 'It may ignore the reload, lack the permission, or watch the file instead of its folder';
+    return this.#fail(
+      `the program has not read ${unread.join(', ')} within ${limitMs / 1000} s of the reload. ${causes}`,
+    );
+  }
+
+  #listUnread(): string[] {
+    const read = this.#instance.folder?.listRead() ?? [];
+    return this.#dueFiles.filter((file) => !read.includes(file));
+  }
+
+  /** The program still has the old content of a file whose new content it has not read. */
+  #excuseUnread(): void {
+    const unread = this.#listUnread();
+    this.#dueFiles = this.#dueFiles.filter((file) => !unread.includes(file));
   }
 
   #examine(): void {

@@ -24,6 +24,8 @@ export const DEADLINES = {
     limitMs: 60_000,
     /** A program whose last start was slow gets this many times as long as that. */
     slowFactor: 3,
+    /** Until a start of the service has been seen to end, a start may take this long before its values are blamed. */
+    unknownMs: 300_000,
     /** After this long the user is told what an instance waits for. */
     noticeMs: { foreignPort: 0, registry: 3_000, program: 10_000 },
   },
@@ -52,15 +54,17 @@ export const DEADLINES = {
   },
 
   config: {
-    /** A program with cached values waits this long for the registry's, and of any other the user is then told what it waits for. */
+    /** A program with cached values waits this long for a registry that refuses connections. Without any, the user is then told what it waits for. */
     firstValueMs: 2_000,
+    /** It waits this long for a registry that accepts connections, and so may be only busy or electing. */
+    busyRegistryMs: 15_000,
     /** The entries of `configs` that hear of changes within this time are changed together. */
     gatherMs: 200,
-    /** A `check` or a `reload` command may run this long. */
+    /** A `check` or a `reload` command may run this long. A program gets as long to read its new files, unless its service has a start period. */
     commandMs: 30_000,
     /** The way back from a trial waits this long for the registry to answer, and asks this often whether that takes instances. */
     registryMs: 3_000,
-    /** A change waits for a starting program to become ready until it has run this long. */
+    /** A change waits for a starting program to become ready until it has run this long, or longer if its last start was slow. */
     startingMs: 10_000,
   },
 

@@ -1,6 +1,6 @@
 /** The interfaces through which the supervisor reaches the world. `musterd` implements them for a machine, and the simulator on virtual time. */
 import type { InstanceHealth, ReportRow, Rollout } from '@muster/contract';
-import type { CommandLine, ConfigSpec, ServiceSpec, Signal } from './service-spec.ts';
+import type { CommandLine, ConfigSpec, ServiceKind, ServiceSpec, Signal } from './service-spec.ts';
 
 /** Prints a line for the user. */
 export type Say = (text: string) => void;
@@ -334,10 +334,24 @@ export type ConfigValue = {
 /** One value for each entry of a spec's `configs`, in their order. */
 export type ConfigValues = readonly ConfigValue[];
 
+/** What the cache has for one entry of `configs`. */
+export type SavedValue = ConfigValue & {
+  /** The last start after which the program has served. */
+  readonly lastStart?: {
+    readonly kind: ServiceKind;
+    /** The time until the program was ready. */
+    readonly tookMs: number;
+    /** The value of that start, if a reload has brought another since. */
+    readonly value?: ConfigValue;
+  };
+};
+
 /** The private folder with one instance's files. */
 export interface ConfigFolder {
   /** Replaces each file whose content differs, atomically. Returns a fault if one cannot be written. */
   write(values: ConfigValues): Fault | undefined;
+  /** Lists the targets that have been read since they were written. It lists none where the system does not tell. */
+  listRead(): readonly string[];
   /** Runs a `reload` command, with the instance's variables. */
   run(command: CommandLine): Command;
   remove(): void;
@@ -366,7 +380,7 @@ export interface Configs {
    */
   check(spec: ServiceSpec, values: ConfigValues): Command;
   /** Returns what `save` has last got for the same service, registry, namespace, lane and source, also in an earlier process. */
-  readSaved(spec: ServiceSpec, entry: ConfigSpec): ConfigValue | undefined;
+  readSaved(spec: ServiceSpec, entry: ConfigSpec): SavedValue | undefined;
   /** Keeps a promoted value that works. A value without a text ends what was kept. It never throws. */
-  save(spec: ServiceSpec, entry: ConfigSpec, value: ConfigValue): void;
+  save(spec: ServiceSpec, entry: ConfigSpec, value: SavedValue): void;
 }

@@ -1,3 +1,20 @@
+import type { ConfigValues } from '../core/host.ts';
+import type { StartTime } from './start-time.ts';
+
+/** The values of its `configs` that a program has. */
+export type Delivery = {
+  readonly values: ConfigValues;
+  /** Whether the values are on trial, or have yet to show that they work. A crash is then put down to them. */
+  readonly isOnProbation: boolean;
+};
+
+/** An instance's place in its service. */
+export type Place = {
+  /** The name of the instance in the output. */
+  readonly label: string;
+  readonly startTime: StartTime;
+};
+
 /** An instance passes these states in this order, and skips those that do not apply. */
 export type InstanceState =
   /** The instance is listed as `starting`, so that calls wait for it. Its program waits for `start`. */

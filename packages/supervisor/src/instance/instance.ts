@@ -20,7 +20,7 @@ import { StateMachine } from '../core/state-machine.ts';
 import { OwnRequests } from '../evidence/own-requests.ts';
 import { needsSampler, Sampler } from '../evidence/sampler.ts';
 import { HealthMonitor } from './health-monitor.ts';
-import type { InstanceState } from './instance-state.ts';
+import type { Delivery, InstanceState, Place } from './instance-state.ts';
 import { Registration } from './registration.ts';
 import type { StartTime } from './start-time.ts';
 import {
@@ -33,25 +33,11 @@ import {
   findSignalTimeMs,
   isFinishingRequests,
   isInterruptedBeforeKill,
+  nameLeftovers,
   type Stop,
   TERMINAL_SIGNALS,
+  UNKNOWN_USAGE,
 } from './stop.ts';
-
-const UNKNOWN_USAGE: PortUsage = { isKnown: false, isListening: false, connections: [] };
-
-/** The values of its `configs` that a program has. */
-export type Delivery = {
-  readonly values: ConfigValues;
-  /** Whether the values are on trial, or have yet to show that they work. A crash is then put down to them. */
-  readonly isOnProbation: boolean;
-};
-
-/** An instance's place in its service. */
-type Place = {
-  /** The name of the instance in the output. */
-  readonly label: string;
-  readonly startTime: StartTime;
-};
 
 /** One run of a program as an instance of a service, from its first listing until nothing of it is left. */
 export class Instance {
@@ -63,12 +49,20 @@ export class Instance {
   program: Program | undefined;
   /** What the program was started with, or was last reloaded with. */
   delivery: Delivery = { values: [], isOnProbation: false };
+  /** What the program was started with. */
+  launchValues: ConfigValues = [];
+  /** The last values that the program could not be changed to. */
+  givenUp: ConfigValues | undefined;
+  /** The files that the program had read when it became ready. It may read any other only when it needs it, as nginx reads its passwords. */
+  loadedFiles: readonly string[] = [];
   /** The program's files, from its start until its last process has ended. */
   folder: ConfigFolder | undefined;
   /** Gives trials the evidence of the program's answers, if it speaks HTTP and has been started. */
   sampler: Sampler | undefined;
   /** Whether the program has ever been ready. */
   hasServed = false;
+  /** Whether it has then stayed ready for a moment. */
+  hasWorked = false;
   /** When the program was started. */
   startedAtMs: number | undefined;
   /** Whether the supervisor has sent SIGKILL. */
@@ -290,6 +284,7 @@ export class Instance {
   #startProgram(): void {
     this.announce();
     const { values } = this.delivery;
+    this.launchValues = values;
     const launch = { id: this.id, label: this.#label, port: this.#port?.value ?? 0, values };
     const { program, folder, observer, ...started } = this.#host.processes.start(this.spec, launch);
     const own = new OwnRequests(this.#loop);
@@ -321,6 +316,7 @@ export class Instance {
 
   #reportServing(): void {
     this.hasServed = true;
+    this.loadedFiles = this.folder?.listRead() ?? [];
     this.sampler?.open(this.#registration.reportAnswers(this.sampler));
     if (!this.url) return;
     const { lane } = this.spec.fields;
@@ -334,6 +330,10 @@ export class Instance {
 
     this.#publishHealth();
     this.sampler?.watch(this.delivery.values);
+    if (this.hasWorked || !this.hasBeenReadyFor(DEADLINES.restart.minReadyMs)) return undefined;
+
+    this.hasWorked = true;
+    this.#loop.wake();
     return undefined;
   }
 
@@ -459,7 +459,7 @@ export class Instance {
     const group = this.#inspectGroup();
     if (group !== 'running') return 'ended';
 
-    this.#explainWait(this.#nameLeftovers());
+    this.#explainWait(nameLeftovers(this.spec));
     const isQuiet = this.#areLeftoversQuiet();
     const isOverdue = this.#machine.hasLasted(chooseLeftoversGraceMs(this.spec, this.#stop));
     return isQuiet || isOverdue || this.#skipsWaits ? 'terminatingLeftovers' : undefined;
@@ -485,7 +485,7 @@ export class Instance {
     if (this.#inspectGroup() !== 'running') return 'ended';
     if (this.#isGraceOver(chooseLeftoversGraceMs(this.spec, this.#stop))) return this.#escalate();
 
-    this.#explainWait(this.#nameLeftovers());
+    this.#explainWait(nameLeftovers(this.spec));
     return undefined;
   }
 
@@ -521,7 +521,7 @@ export class Instance {
       'Give it a stop grace period if it needs more time, or a stop signal if it expects another';
     if (this.ending) {
       this.#host.say(
-        `${this.#nameLeftovers()} were killed: they did not end at ${this.spec.stopSignal ?? 'SIGTERM'}`,
+        `${nameLeftovers(this.spec)} were killed: they did not end at ${this.spec.stopSignal ?? 'SIGTERM'}`,
       );
     } else {
       const signal = chooseSignal(this.spec, this.#getStop());
@@ -594,10 +594,5 @@ export class Instance {
 
   #explainWait(what: string): void {
     if (this.#machine.hasLasted(DEADLINES.stop.noticeMs)) this.#notices.sayOnce(`waiting for ${what}`);
-  }
-
-  #nameLeftovers(): string {
-    const { command, name } = this.spec;
-    return `the processes that ${typeof command === 'string' ? name : command[0]} left running`;
   }
 }

@@ -17,6 +17,12 @@ export class StartTime {
     return health.readiness === 'uptime' ? Math.max(limitMs, 2 * DEADLINES.start.uptimeMs) : limitMs;
   }
 
+  /** Returns the time after which the values of a program that is not ready have failed. */
+  findPatienceMs(spec: ServiceSpec): number {
+    const isUnknown = this.lastMs === 0 && spec.startPeriodMs === undefined;
+    return Math.max(isUnknown ? DEADLINES.start.unknownMs : 0, this.findTimeoutMs(spec));
+  }
+
   /** Returns the time for which a restart waits for a new program. */
   findTimeoutMs(spec: ServiceSpec): number {
     const leastMs = spec.startPeriodMs === undefined ? DEADLINES.restart.timeoutMs : 0;

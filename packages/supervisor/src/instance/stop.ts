@@ -60,6 +60,8 @@ export type Demand =
   | 'silent'
   | 'none';
 
+export const UNKNOWN_USAGE: PortUsage = { isKnown: false, isListening: false, connections: [] };
+
 /** `isAwaited` is what the supervisor's own proxy knows. */
 export function classifyDemand(spec: ServiceSpec, usage: PortUsage, isAwaited: boolean): Demand {
   if (isAwaited || isFinishingRequests(usage)) return 'owed';
@@ -100,6 +102,10 @@ export function findSignalTimeMs(
   const owedMs = stop.stopsContainer ? DEADLINES.stop.containerFinishMs : unansweredMs;
   const waitMs = demand === 'silent' ? silentMs : owedMs;
   return drain.beganAtMs + (spec.lingerMs ?? 0) + waitMs;
+}
+
+export function nameLeftovers({ command, name }: ServiceSpec): string {
+  return `the processes that ${typeof command === 'string' ? name : command[0]} left running`;
 }
 
 /** Tells the user that the programs with these names were stopped while something was still owed on their connections. */

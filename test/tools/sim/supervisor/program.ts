@@ -16,6 +16,8 @@ import type { World } from './world.ts';
 /** The connections that end by themselves do so this long after their instance was drained. */
 const ENDS_AFTER_MS: Partial<Record<Behaviour['connection'], number>> = { request: 3_000, download: 20_000 };
 
+const CLOSED: Location = { obstacle: 'program', reason: 'the port is closed' };
+
 const CONNECTIONS = {
   none: [],
   request: [{ isAnswered: false, quietMs: 9_000 }],
@@ -67,6 +69,7 @@ export class SimulatedProgram implements Program, Probe {
   get isListening(): boolean {
     return (
       this.isAlive &&
+      !this.version.stray &&
       this.signalledAtMs === undefined &&
       (this.hasLoaded || this.version.behaviour.opensPortEarly)
     );
@@ -112,8 +115,11 @@ export class SimulatedProgram implements Program, Probe {
     const url = `${this.version.scheme}://host:${this.launch.port}`;
     if (this.isListening) return this.#world.answer({ url });
     // Slow answers for a program that never listens keep long runs cheap.
-    const delayMs = this.version.behaviour.flaw === 'none' ? undefined : 900;
-    return this.#world.answer({ obstacle: 'program', reason: 'the port is closed' }, delayMs);
+    const { stray, behaviour } = this.version;
+    if (stray) return this.#world.answer(CLOSED, 9_000);
+
+    const delayMs = behaviour.flaw === 'none' && behaviour.loadMs <= 12_000 ? undefined : 900;
+    return this.#world.answer(CLOSED, delayMs);
   }
 
   /** The request waits in the kernel's queue while the program loads. */
@@ -146,7 +152,7 @@ export class SimulatedProgram implements Program, Probe {
     this.#log('has loaded');
     this.#firstAnswer.resolve({ health: 'passing', isServerError: this.version.behaviour.answersError });
     if (flaw !== 'none') this.#schedule(flawMs, () => this.#fail());
-    if (this.version.kind !== 'job') return;
+    if (this.version.kind !== 'job' && this.version.stray !== 'job') return;
 
     this.hasCompleted = true;
     this.#end({ status: 0 });

@@ -1,20 +1,23 @@
 /** Runs the real supervisor on virtual time, against simulated programs, ports and a registry. */
 import assert from 'node:assert/strict';
 import { type Host, MainLoop, Supervisor } from '../../../../packages/supervisor/src/index.ts';
-import { runChanges } from './changes/run.ts';
+import { runChanges, runLoneServices } from './changes/run.ts';
 import { Oracle } from './oracle.ts';
 import { SimulatedProgram } from './program.ts';
 import { type SimulatedListing, SimulatedRegistry } from './registry.ts';
 import { drawScenario, type Event, type Version } from './scenario.ts';
 import { type Result, World } from './world.ts';
 
-/** A seed stands for two runs: an application on one host, and changes of one service's `configs` on several. */
+/** A seed stands for three runs: an application on one host, changes of one service's `configs` on several, and the same for the unusual programs of `musterd run`. */
 export async function runSupervisorSeed(seed: number): Promise<Result> {
-  const application = await runApplication(seed);
-  if (application.violation) return application;
-
-  const changes = await runChanges(seed);
-  return { ...changes, programs: application.programs + changes.programs };
+  let programs = 0;
+  let last!: Result;
+  for (const run of [runApplication, runChanges, runLoneServices]) {
+    last = await run(seed);
+    programs += last.programs;
+    if (last.violation) break;
+  }
+  return { ...last, programs };
 }
 
 export async function runApplication(seed: number): Promise<Result> {

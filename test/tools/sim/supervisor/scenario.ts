@@ -13,7 +13,8 @@ const ROLES = {
   database: { kind: 'server', isExclusive: true },
   migration: { kind: 'job', isExclusive: true },
 } as const;
-type Role = keyof typeof ROLES;
+export type Role = keyof typeof ROLES;
+const ALL_ROLES = [...Object.keys(ROLES), 'web', 'web'] as readonly Role[];
 
 export type Behaviour = {
   /** The time until the program works, or a job ends. */
@@ -29,6 +30,8 @@ export type Behaviour = {
   readonly exitMs: number;
   /** A wrapper such as npm exits at its signal, and leaves the server running. */
   readonly isWrapped: boolean;
+  /** The program reads its files only at its start. */
+  readonly ignoresReload?: boolean;
   /** What a client holds when the drain begins. Only a `request` and a `download` end by themselves. */
   readonly connection: 'none' | 'request' | 'download' | 'idle' | 'unanswered' | 'stream';
 };
@@ -36,6 +39,8 @@ export type Behaviour = {
 /** One version of a service. The supervisor sees only the `ServiceSpec`. */
 export type Version = ServiceSpec & {
   readonly role: Role;
+  /** What a program is that never opens its port, although its spec says `server`. */
+  readonly stray?: 'job' | 'worker';
   /** Two programs of the service must never run side by side. */
   readonly isExclusive: boolean;
   readonly behaviour: Behaviour;
@@ -70,8 +75,8 @@ export function drawScenario(prng: Prng): Scenario {
   return { services, events };
 }
 
-export function drawService(prng: Prng, earlier: readonly Version[]): Version {
-  const role = prng.pick([...Object.keys(ROLES), 'web', 'web']) as Role;
+export function drawService(prng: Prng, earlier: readonly Version[], roles = ALL_ROLES): Version {
+  const role = prng.pick(roles);
   const { kind, isExclusive } = ROLES[role];
   const name = `s${earlier.length}`;
   const key = `${role}${earlier.length}`;

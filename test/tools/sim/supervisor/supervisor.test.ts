@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { IS_STRESS, SEED } from '../../../support/stress.ts';
-import { runChanges } from './changes/run.ts';
+import { runChanges, runLoneServices } from './changes/run.ts';
 import { runApplication, runSupervisorSeed } from './run.ts';
 
 const SEEDS = IS_STRESS ? 20_000 : 400;
+const LONE_SEEDS = IS_STRESS ? 20_000 : 40;
 const CHANGE_SEEDS = IS_STRESS ? 20_000 : 120;
 
 /** Seeds that once failed, with what they found. */
@@ -29,6 +30,13 @@ test(`the supervisor keeps its promises in ${SEEDS} simulated applications`, asy
 test(`it keeps them in ${CHANGE_SEEDS} services whose configurations change`, async () => {
   for (let seed = SEED; seed < SEED + CHANGE_SEEDS; seed++) {
     const { violation } = await runChanges(seed);
+    assert.equal(violation, undefined, `replay with: npm run sim:supervisor -- --from ${seed} --seeds 1`);
+  }
+});
+
+test(`it keeps them for ${LONE_SEEDS} jobs, workers and slow programs under musterd run`, async () => {
+  for (let seed = SEED; seed < SEED + LONE_SEEDS; seed++) {
+    const { violation } = await runLoneServices(seed);
     assert.equal(violation, undefined, `replay with: npm run sim:supervisor -- --from ${seed} --seeds 1`);
   }
 });

@@ -26,6 +26,8 @@ export const PROMISES = {
   folders: 'No folder and no command outlives its instance or its supervisor.',
   fallback:
     'A program that has had good values serves, whatever was written since, and `musterd restart` replaces it.',
+  once: 'A job, and a program that has never opened its port, is not started a second time, whatever changes.',
+  patience: 'A good value does not fail because its program is a worker, a job or slow to start.',
   agreement: 'After a good change, all programs, answers and caches have it.',
 } as const;
 export type Invariant = keyof typeof PROMISES;

@@ -3,12 +3,12 @@ import type { Clock } from '@muster/base';
 import {
   type Command,
   type ConfigFolder,
-  type ConfigValue,
   type ConfigValues,
   type Fault,
   type Host,
   LoneService,
   MainLoop,
+  type SavedValue,
   type ServiceSpec,
   Supervisor,
   type Turn,
@@ -42,12 +42,14 @@ type Process = {
 
 export class Machine {
   readonly name: string;
-  readonly cache = new Map<string, ConfigValue>();
+  readonly cache = new Map<string, SavedValue>();
   readonly programs: ConfiguredProgram[] = [];
   readonly subscriptions: SimulatedSubscription[] = [];
   /** The checks and the reload commands that run. */
   readonly commands = new Set<Command>();
   spec: Version;
+  /** How many of the `programs` earlier processes have started. */
+  earlierPrograms = 0;
   /** Runs when `musterd run` has exited with its program. */
   onExit = () => {};
 
@@ -78,6 +80,7 @@ export class Machine {
     const loop = new MainLoop(this.#createClock(process));
     const host = this.#createHost(process);
     this.#process = Object.assign(process, { loop });
+    this.earlierPrograms = this.programs.length;
     this.#log(`boots with musterd ${this.#kind}`);
 
     if (this.#kind === 'up') {
@@ -188,6 +191,10 @@ export class Machine {
         program.files = values;
         return undefined;
       },
+      listRead: () =>
+        spec.configs.flatMap(({ target }, index) =>
+          target && program.files[index]?.text === program.lastRead[index]?.text ? [target] : [],
+        ),
       run: () => {
         program.reload();
         return this.#run(world.prng.int(1, 2_000), undefined);

@@ -24,6 +24,8 @@ export class ChangeOracle {
   readonly #firstBroken = new Map<string, ConfiguredProgram>();
   /** The programs that have failed before any value had worked on their machine. */
   readonly #failedWithoutFallback = new WeakSet<ConfiguredProgram>();
+  /** The programs that have never had a usable value, and were given one on trial. Its rollback stops them, and they wait again. */
+  readonly #triedFirstValue = new WeakSet<ConfiguredProgram>();
   /** Since when all replicas have served, with no mishap since. Whatever stops an instance then is a change. */
   #calmSinceMs: number | undefined;
   #wholeSinceMs: number | undefined;
@@ -57,7 +59,7 @@ export class ChangeOracle {
   survey(): void {
     const { nowMs } = this.#world;
     const isWhole = (machine: Machine) =>
-      machine.cache.size > 0 &&
+      hasStarted(machine.cache) &&
       listAlive(machine).length === machine.spec.replicas &&
       listAlive(machine).every((program) => program.servesWell && findFlaw(program.values) === 'none');
     const isWell =
@@ -74,6 +76,7 @@ export class ChangeOracle {
       'exclusive',
       `${launch.id} starts beside another copy`,
     );
+    this.#checkOnce(machine, program);
     this.checkDelivery(machine, program, launch.values);
     const followsStop = machine.programs.at(-1)?.signalledAtMs !== undefined;
     if (version.isExclusive && followsStop) this.#checkContainment(program);
@@ -88,7 +91,7 @@ export class ChangeOracle {
     listing.onDrain = () =>
       this.#checkAvailability(program, version.isExclusive || version.kind === 'worker');
     program.onReload = () => {
-      this.#checkContainment(program);
+      if (findFlaw(program.values) !== 'failsToStart') this.#checkContainment(program);
       if (!program.servesWell) this.#checkAvailability(program, true);
     };
     // A program that crashes after it has served is beyond any order of steps.
@@ -110,8 +113,12 @@ export class ChangeOracle {
     this.#checkWhole(launch.id, values);
   }
 
-  checkSave({ versions }: ConfigValue): void {
-    this.#world.check(this.#store.everPromoted.has(versions), 'promoted', `${versions} is cached`);
+  checkSave({ text, versions }: ConfigValue): void {
+    this.#world.check(
+      text === undefined || this.#store.everPromoted.has(versions),
+      'promoted',
+      `${versions} is cached`,
+    );
   }
 
   checkAnswer(
@@ -129,6 +136,16 @@ export class ChangeOracle {
       `${value.versions} is accepted`,
     );
 
+    const isFlawless = this.#store.writes.every(({ flaws }) =>
+      Object.values(flaws).every((own) => own === 'none'),
+    );
+    const isBlameless = isFlawless && this.disturbances === 0 && !machine.spec.behaviour.ignoresReload;
+    this.#world.check(
+      state !== 'failed' || !isBlameless,
+      'patience',
+      `${value.versions} has failed, because ${reason}`,
+    );
+
     const isMisnamed = this.isCalm && flaw === 'answersError' && /did not become ready/.test(reason);
     const isAlone = machine.spec.configs.length === 1;
     this.#world.check(!(isMisnamed && isAlone), 'taken', `${value.versions} has failed, because ${reason}`);
@@ -142,7 +159,7 @@ export class ChangeOracle {
     this.#world.check(hasValue === true, 'taken', `${instanceId} lacks ${value.versions}`);
     if (!this.isCalm || !program) return;
 
-    const isSound = flaw === 'none' || flaw === 'crashesLate';
+    const isSound = flaw === 'none' || flaw === 'crashesLate' || flaw === 'failsToStart';
     this.#world.check(isSound, 'taken', `${instanceId} does not work with ${value.versions}`);
     const twins = listAlive(machine).filter(({ launch }) => launch.label === program.launch.label);
     this.#world.check(twins.length <= 1, 'taken', `the predecessor of ${instanceId} still runs`);
@@ -164,7 +181,7 @@ export class ChangeOracle {
   /** Call it long after the last event. */
   checkFallback(): void {
     for (const machine of this.machines) {
-      if (machine.spec.kind === 'job' || !hasFallback(machine)) continue;
+      if (machine.spec.kind === 'job' || machine.spec.stray || !hasFallback(machine)) continue;
       const serving = listAlive(machine).filter(({ isServing }) => isServing);
       this.#world.check(
         serving.length === machine.spec.replicas - this.#countEndedForGood(machine),
@@ -190,6 +207,15 @@ export class ChangeOracle {
       promoted.every(({ versions }) => [...values].some((value) => value.versions === versions));
     for (const machine of this.machines) {
       const { name, spec, programs, cache, subscriptions } = machine;
+      if (spec.stray) {
+        this.#world.check(
+          hasAll(programs.at(-1)?.values ?? []),
+          'agreement',
+          `${name} has started with old values`,
+        );
+        continue;
+      }
+
       const current = programs.filter(
         (program) => (program.servesWell || program.hasCompleted) && hasAll(program.values),
       );
@@ -206,6 +232,15 @@ export class ChangeOracle {
         `${name} has not answered`,
       );
     }
+  }
+
+  #checkOnce({ programs, earlierPrograms, cache }: Machine, program: ConfiguredProgram): void {
+    const { version, launch } = program;
+    if (!version.isFromFlags || (version.kind !== 'job' && !version.stray)) return;
+
+    const earlier = programs.slice(earlierPrograms).filter((other) => !this.#triedFirstValue.has(other));
+    this.#world.check(earlier.length === 0, 'once', `${launch.id} is the second start of one musterd run`);
+    if (cache.size === 0 && launch.values.some(({ isTrial }) => isTrial)) this.#triedFirstValue.add(program);
   }
 
   /** A lone instance cannot avoid a gap if it must be interrupted. */
@@ -250,4 +285,13 @@ export class ChangeOracle {
 
 const listAlive = ({ programs }: Machine): ConfiguredProgram[] => programs.filter(({ isAlive }) => isAlive);
 
-const hasFallback = ({ cache }: Machine) => cache.size > 0 && findFlaw([...cache.values()]) === 'none';
+export const hasStarted = (cache: Machine['cache']): boolean =>
+  cache.values().some(({ lastStart }) => lastStart);
+
+/** Tells whether a program of the machine has started with good values, and has served. */
+function hasFallback({ cache }: Machine): boolean {
+  return (
+    hasStarted(cache) &&
+    findFlaw([...cache.values()].map((saved) => saved.lastStart?.value ?? saved)) === 'none'
+  );
+}

@@ -8,7 +8,13 @@ import { SimulatedProgram } from '../program.ts';
 import type { SimulatedListing } from '../registry.ts';
 import type { Behaviour, Version } from '../scenario.ts';
 import type { World } from '../world.ts';
-import { findFlaw } from './scenario.ts';
+import { type Flaw, findFlaw } from './scenario.ts';
+
+const OWN_FLAWS: Partial<Record<Flaw, Behaviour['flaw']>> = {
+  failsToLoad: 'failsToLoad',
+  failsToStart: 'failsToLoad',
+  hangsLoading: 'hangsLoading',
+};
 
 /** A program that behaves as its values say, and reads its files again at SIGHUP. */
 export class ConfiguredProgram extends SimulatedProgram {
@@ -17,18 +23,21 @@ export class ConfiguredProgram extends SimulatedProgram {
   /** What it has last read. */
   values: ConfigValues;
   hasFolder = true;
+  /** The files as they were when it last read them. */
+  lastRead: ConfigValues;
   /** Runs when a reload has taken effect. */
   onReload = () => {};
   readonly #world: World;
 
   constructor(world: World, version: Version, launch: Launch, listing: SimulatedListing) {
     const flaw = findFlaw(launch.values);
-    const own = flaw === 'failsToLoad' || flaw === 'hangsLoading' ? flaw : 'none';
+    const own = OWN_FLAWS[flaw] ?? 'none';
     const behaviour: Behaviour = { ...version.behaviour, flaw: own };
     super(world, { ...version, behaviour }, launch, listing);
     this.#world = world;
     this.files = launch.values;
     this.values = launch.values;
+    this.lastRead = launch.values;
     this.#scheduleLateCrash(behaviour.loadMs);
   }
 
@@ -61,7 +70,8 @@ export class ConfiguredProgram extends SimulatedProgram {
   /** A program that has not loaded yet has no handler for the signal. */
   reload(): void {
     this.#world.clock.schedule(this.#world.prng.int(1, 500), () => {
-      if (!this.isAlive) return;
+      if (!this.isAlive || this.version.behaviour.ignoresReload) return;
+      this.lastRead = this.files;
       this.values = this.files;
       this.#world.log(`  ${this.launch.id} reloads ${this.values.map(({ versions }) => versions)}`);
       if (!this.hasLoaded || findFlaw(this.values) === 'failsToLoad') this.crash();

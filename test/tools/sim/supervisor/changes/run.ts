@@ -2,17 +2,24 @@
 import { SimulatedRegistry } from '../registry.ts';
 import { type Result, World } from '../world.ts';
 import { Machine, type Surroundings } from './machine.ts';
-import { ChangeOracle } from './oracle.ts';
-import { drawScenario, type Event, type Scenario, writeGoodValues } from './scenario.ts';
+import { ChangeOracle, hasStarted } from './oracle.ts';
+import { drawRunScenario, drawScenario, type Event, type Scenario, writeGoodValues } from './scenario.ts';
 import { SimulatedStore } from './store.ts';
 
 /** Every change, and every return from one, has ended this long after the last event. */
 const QUIET_MS = 600_000;
+/** A slow program stretches every step by some multiple of its start. */
+const STARTS_PER_STEP = 4;
 const BOOT_MS = 3_000;
 
 export function runChanges(seed: number): Promise<Result> {
   const world = new World(seed, 'changes');
   return playChanges(world, drawScenario(world.prng));
+}
+
+export function runLoneServices(seed: number): Promise<Result> {
+  const world = new World(seed, 'run');
+  return playChanges(world, drawRunScenario(world.prng));
 }
 
 export async function playChanges(world: World, scenario: Scenario): Promise<Result> {
@@ -77,7 +84,7 @@ class Run {
         0,
       ),
     );
-    for (const machine of this.#machines) if (hasEndedForGood(machine)) void this.#reboot(machine);
+    for (const machine of this.#machines) if (needsRestart(machine)) void this.#reboot(machine);
     await this.#awaitQuiet();
     oracle.checkAgreement();
 
@@ -88,10 +95,14 @@ class Run {
   /** Waits until nothing has happened for longer than any deadline. Programs that crash again and again never get there. */
   async #awaitQuiet(): Promise<void> {
     const { world, oracle } = this.#around;
-    const untilMs = world.nowMs + QUIET_MS;
+    const slownessMs = STARTS_PER_STEP * this.#scenario.service.behaviour.loadMs;
+    const untilMs = world.nowMs + QUIET_MS + 10 * slownessMs;
     for (let seen = -1; (seen < world.timeline.length || oracle.isCommanded) && world.nowMs < untilMs;) {
       seen = world.timeline.length;
-      await world.answer(undefined, 65_000);
+      await world.answer(
+        undefined,
+        (oracle.machines.every(({ cache }) => hasStarted(cache)) ? 65_000 : 305_000) + slownessMs,
+      );
     }
   }
 
@@ -151,7 +162,7 @@ class Run {
   /** A service manager starts `musterd run` again. */
   #noteExit(machine: Machine): void {
     const { world, oracle } = this.#around;
-    if (machine.spec.kind === 'job' || this.#isEnding) return;
+    if (machine.spec.kind === 'job' || machine.spec.stray === 'job' || this.#isEnding) return;
     world.check(!oracle.isCalm, 'fallback', `a change has ended musterd run on ${machine.name}`);
     void this.#reboot(machine);
   }
@@ -169,9 +180,17 @@ class Run {
   }
 }
 
-function hasEndedForGood({ spec, supervisor }: Machine): boolean {
+/** Tells whether only the user can give the programs new values. */
+function needsRestart({ spec, supervisor, programs, cache }: Machine): boolean {
+  const hasNeverListened =
+    spec.kind === 'server' &&
+    programs.some(({ isAlive, isListening }) => isAlive && !isListening) &&
+    !hasStarted(cache);
   return (
     spec.kind === 'job' ||
+    spec.stray !== undefined ||
+    spec.behaviour.ignoresReload === true ||
+    hasNeverListened ||
     supervisor?.replicas.some(({ status }) => status === 'failed' || status === 'stopped') === true
   );
 }

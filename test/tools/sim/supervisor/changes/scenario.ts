@@ -1,11 +1,19 @@
 /** Draws a service with `configs`, its hosts, and the changes and mishaps that befall them. */
 import type { Prng } from '@muster/base';
 import type { ConfigSpec } from '../../../../../packages/supervisor/src/index.ts';
-import { drawOutage, drawService, type Version } from '../scenario.ts';
+import { drawOutage, drawService, type Role, type Version } from '../scenario.ts';
 
 /** What a value does to a check or to a program. */
-type Flaw =
-  'none' | 'failsCheck' | 'hangsCheck' | 'failsToLoad' | 'hangsLoading' | 'answersError' | 'crashesLate';
+export type Flaw =
+  | 'none'
+  | 'failsCheck'
+  | 'hangsCheck'
+  | 'failsToLoad'
+  /** A program rejects it at a reload and serves on, as Prometheus does. */
+  | 'failsToStart'
+  | 'hangsLoading'
+  | 'answersError'
+  | 'crashesLate';
 
 /** A value's text is this as JSON. */
 export type Content = {
@@ -48,10 +56,54 @@ export function drawScenario(prng: Prng): Scenario {
   const service = drawReader(prng);
   const hosts = Array.from({ length: prng.int(1, 3) }, () => prng.pick(['run', 'up'] as const));
   const lengthMs = prng.pick([40_000, 90_000, 200_000]);
-  const names = service.configs.flatMap(({ source }) => source);
-
   // Most services have values before they start.
-  const first = prng.chance(0.85) ? [writeGoodValues(names, 0)] : [];
+  return drawEvents(prng, { service, hosts, lengthMs }, prng.chance(0.85));
+}
+
+/** Draws a program under `musterd run` that is no quick server: a job, a worker, either without its flag, a slow starter, or one that ignores reloads. */
+export function drawRunScenario(prng: Prng): Scenario {
+  const hosts = Array.from({ length: prng.int(1, 2) }, () => 'run' as const);
+  return drawEvents(
+    prng,
+    { service: drawRunService(prng), hosts, lengthMs: prng.pick([90_000, 400_000]) },
+    true,
+  );
+}
+
+function drawRunService(prng: Prng): Version {
+  const draw = (roles: Role[], behaviour: Partial<Version['behaviour']>): Version => {
+    const service = drawReader(prng, roles);
+    return { ...service, isFromFlags: true, behaviour: { ...service.behaviour, ...behaviour } };
+  };
+  const loadMs = prng.int(20_000, 150_000);
+  switch (prng.pick(['job', 'worker', 'stray', 'slow', 'slow', 'deaf'] as const)) {
+    case 'job':
+      return draw(['migration'], { loadMs });
+    case 'worker':
+      return { ...draw(['worker'], {}), isExclusive: true, updateOrder: 'stop-first' };
+    case 'stray':
+      return {
+        ...draw(['web'], { loadMs }),
+        isExclusive: true,
+        stray: prng.pick(['job', 'worker'] as const),
+      };
+    case 'slow':
+      return {
+        ...draw(['web', 'fixedPort'], { loadMs }),
+        startPeriodMs: prng.pick([undefined, undefined, 160_000]),
+      };
+    case 'deaf':
+      return draw(['web', 'fixedPort'], { ignoresReload: true });
+  }
+}
+
+function drawEvents(
+  prng: Prng,
+  { service, hosts, lengthMs }: Omit<Scenario, 'events'>,
+  hasValues: boolean,
+): Scenario {
+  const names = service.configs.flatMap(({ source }) => source);
+  const first = hasValues ? [writeGoodValues(names, 0)] : [];
   const changes = Array.from({ length: prng.int(1, 5) }, () => drawChange(prng, service, names, lengthMs));
   const mishaps = Array.from({ length: prng.pick([0, 0, 1, 3]) }, (): Event => {
     const type = prng.pick(['crash', 'crash', 'restart', 'canary', 'Ctrl-C', 'power cut'] as const);
@@ -74,13 +126,13 @@ export function writeGoodValues(names: readonly string[], atMs: number): Write &
   };
 }
 
-function drawReader(prng: Prng): Version {
-  const service = drawService(prng, []);
+function drawReader(prng: Prng, roles?: readonly Role[]): Version {
+  const service = drawService(prng, [], roles);
   const configs = Array.from({ length: prng.pick([1, 1, 2]) }, (_, index) => ({
     source: [`c${index}`],
     check: 'check',
     ...prng.pick(DELIVERIES),
-  }));
+  })).map((entry, index) => ({ ...entry, target: entry.target && `${entry.target}${index}` }));
   const behaviour = {
     ...service.behaviour,
     flaw: 'none',
@@ -105,11 +157,11 @@ function drawChange(prng: Prng, service: Version, names: readonly string[], leng
 }
 
 /** Returns the flaws that a supervisor, or a trial, has a means to see. */
-function listVisibleFlaws({ kind, health, scheme }: Version, way: Write['way']): Flaw[] {
+function listVisibleFlaws({ kind, stray, isFromFlags, health, scheme }: Version, way: Write['way']): Flaw[] {
   const flaws: Flaw[] = ['failsCheck', 'failsCheck', 'hangsCheck'];
-  if (kind === 'job') return flaws;
+  if (kind === 'job' || stray) return flaws;
 
-  flaws.push('failsToLoad', 'failsToLoad');
+  flaws.push('failsToLoad', isFromFlags ? 'failsToStart' : 'failsToLoad');
   if (health.readiness !== 'uptime') flaws.push('hangsLoading');
   if (kind === 'server' && scheme === 'http') flaws.push('answersError', 'answersError');
   if (way === 'rollout') flaws.push('crashesLate');
@@ -119,7 +171,8 @@ function listVisibleFlaws({ kind, health, scheme }: Version, way: Write['way']):
 export const readContent = ({ text }: { readonly text: string | undefined }): Content =>
   text === undefined ? { write: -1, flaw: 'none' } : JSON.parse(text);
 
-/** Returns the first flaw among some values. */
+/** Returns the first flaw among some values. One that a reload hides must not hide another. */
 export function findFlaw(values: readonly { readonly text: string | undefined }[]): Flaw {
-  return values.map((value) => readContent(value).flaw).find((flaw) => flaw !== 'none') ?? 'none';
+  const flaws = values.map((value) => readContent(value).flaw).filter((flaw) => flaw !== 'none');
+  return flaws.find((flaw) => flaw !== 'failsToStart') ?? flaws[0] ?? 'none';
 }

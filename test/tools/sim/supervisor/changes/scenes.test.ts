@@ -126,3 +126,37 @@ test('a value that is rolled back while its predecessor drains is replaced witho
   assert.equal(countStarts(timeline, 'c0 v0'), 2, timeline.join('\n'));
   assert.ok(returnsAt < firstSignalAt, timeline.join('\n'));
 });
+
+test('a registry that is slow at the start is waited for, so that the program gets no outdated value', async () => {
+  const timeline = await play([
+    { atMs: 0, type: 'write', way: 'direct', flaws: { c0: 'none' } },
+    { atMs: 20_000, type: 'power cut', host: 0 },
+    { atMs: 20_100, type: 'write', way: 'direct', flaws: { c0: 'none' } },
+    { atMs: 20_200, type: 'registry', state: 'hanging' },
+    { atMs: 36_000, type: 'registry', state: 'up' },
+  ]);
+  assert.equal(countStarts(timeline, 'c0 v0'), 1, timeline.join('\n'));
+});
+
+test('a program that does not start with the value of its last reload gets that of its last start', async () => {
+  const configs = [{ source: ['c0'], check: 'check', target: 'file', reload: { signal: 'SIGHUP' } }] as const;
+  const events: Event[] = [
+    { atMs: 0, type: 'write', way: 'direct', flaws: { c0: 'none' } },
+    { atMs: 20_000, type: 'write', way: 'direct', flaws: { c0: 'failsToStart' } },
+    { atMs: 40_000, type: 'Ctrl-C', host: 0 },
+  ];
+  const timeline = await play(events, { ...WEB, restart: 'no', configs });
+  assert.match(
+    timeline.join('\n'),
+    /has failed with c0 v1[^>]*starts with c0 v0, with which it has last started/,
+  );
+});
+
+test('a start period overrules the time of the last start', async () => {
+  const events: Event[] = [
+    { atMs: 0, type: 'write', way: 'direct', flaws: { c0: 'none' } },
+    { atMs: 20_000, type: 'write', way: 'rollout', flaws: { c0: 'hangsLoading' } },
+  ];
+  const timeline = await play(events, { ...WEB, startPeriodMs: 7_000 });
+  assert.match(timeline.join('\n'), /^ +2\d\.\d+ .*has failed with c0 v1: .* within 7 s/m);
+});

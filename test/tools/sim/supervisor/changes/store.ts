@@ -14,6 +14,8 @@ import type { Write } from './scenario.ts';
 const TRIAL_MS = 10_000;
 const LEASE_MS = 8_000;
 const ROLLOUT_LIMIT_MS = 150_000;
+/** A change goes on without a reader that has not answered its offer for this long, and is not taking a value. */
+const SILENCE_MS = 12_000;
 const NOTHING: ConfigValue = { text: undefined, versions: '', isTrial: false, isSecret: false };
 
 type Rollout = {
@@ -200,9 +202,15 @@ export class SimulatedStore {
     if (isRefused || isOverdue || (rollout.way === 'rollout' && judged.length === 0)) return this.rollBack();
 
     if (!rollout.trial) {
-      if (!answers.every((answer) => answer === 'accepted')) return;
-      if (rollout.way !== 'rollout') return this.#promote(rollout);
-      rollout.trial = this.#world.prng.pick(readers).following.reader?.id;
+      const accepting = readers.filter((_, index) => answers[index] === 'accepted');
+      const isPassedOver = (reader: SimulatedSubscription, index: number) =>
+        answers[index] === undefined &&
+        reader.findAnswer(reader.take) === 'refused' &&
+        this.#world.nowMs > rollout.sinceMs + SILENCE_MS;
+      if (!readers.every((reader, index) => accepting.includes(reader) || isPassedOver(reader, index)))
+        return;
+      if (rollout.way !== 'rollout' || accepting.length === 0) return this.#promote(rollout);
+      rollout.trial = this.#world.prng.pick(accepting).following.reader?.id;
       return this.#world.log(`the reader ${rollout.trial} is on trial`);
     }
 

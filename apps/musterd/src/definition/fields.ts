@@ -16,7 +16,7 @@ import { CONFIG_FIELDS } from '../supervisor/config-options.ts';
 import { parseSignal } from '../supervisor/signals.ts';
 import { HEALTHCHECK_FLAGS } from './healthcheck.ts';
 
-export type ServiceField = Field & {
+type ServiceField = Field & {
   /** The flags that spell the field together, if it has members. By default it has one flag. */
   readonly flags?: Fields;
 };

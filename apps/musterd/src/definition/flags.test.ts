@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { createFieldFlags, parseLine } from '@muster/cli/command-line';
 import { temporaryDirectory } from '../../../../test/support/at-exit.ts';
+import { RUN } from '../application/run.ts';
 import { REGISTRY_FLAGS } from '../client/registry-client.ts';
 import { INIT_SERVICE } from '../installer/units.ts';
 import { SERVICE_FIELDS } from './fields.ts';
 import { readApplication } from './file.ts';
 import { parseService } from './flags.ts';
 import { HEALTHCHECK_FLAGS, HEALTHCHECK_MEMBERS } from './healthcheck.ts';
-import { RUN } from './run.ts';
 
 const FIELDS_WITHOUT_FLAG = {
   name: 'It is the first argument.',

@@ -1,0 +1,98 @@
+import type { ConfigValue, ConfigValues } from '../core/host.ts';
+import type { Instance } from '../instance/instance.ts';
+import type { Entry } from './entry.ts';
+import type { Failure } from './failures.ts';
+import type { History } from './history.ts';
+import { hasTrial, isComplete, listChanged, NO_VALUE } from './values.ts';
+
+type Candidates = readonly (ConfigValue | undefined)[];
+
+/** Chooses among the values that the registry names and those that have worked. It changes nothing. */
+export class Choice {
+  readonly #entries: readonly Entry[];
+  readonly #history: History;
+
+  constructor(entries: readonly Entry[], history: History) {
+    this.#entries = entries;
+    this.#history = history;
+  }
+
+  /** Returns the promoted values, and the fallback in place of each that is unknown or has failed. */
+  findNewest(): ConfigValues {
+    const fallback = this.#findFallback();
+    return this.#entries.map(({ promoted }, index) =>
+      this.#chooseUsable([promoted], [fallback[index], promoted]),
+    );
+  }
+
+  /** Lists what a program may start with, the best first. While `retreats`, newer values wait for a change of their own, which has a turn and a proof. */
+  listStarts(retreats: boolean): ConfigValues[] {
+    const { working, started = [], hasFallback } = this.#history;
+    const starts = [...(retreats && hasFallback ? [] : [this.findNewest()]), this.#findFallback(), started];
+
+    // The cause of a refusal may lie outside the values, and may pass.
+    const latest = this.#entries.map(({ promoted }, index) => promoted ?? working[index] ?? NO_VALUE);
+    if (latest.every((value) => this.findFailure(value)?.state !== 'failed')) starts.push(latest);
+    return starts.filter((values) => values.length > 0 && isComplete(values));
+  }
+
+  /** Returns the values that the instance should have. In place of one that has failed, it keeps its own if that is sound. */
+  findTarget({ delivery, isRunning, hasServed }: Instance): ConfigValues {
+    const isSound = isRunning && hasServed && !delivery.isOnProbation;
+    const sound = isSound ? delivery.values : this.#findFallback();
+    return this.#entries.map(({ wanted, promoted }, index) =>
+      this.#chooseUsable([wanted, promoted], [sound[index]]),
+    );
+  }
+
+  /** Tells whether a change from the values `before` has lost its purpose, as after a rollback. A change that is only outdated is finished first. */
+  isWithdrawn(values: ConfigValues, before: ConfigValues): boolean {
+    return this.#entries.some(({ wanted, promoted }, index) => {
+      const value = values[index] ?? NO_VALUE;
+      const { text } = this.#chooseUsable([wanted, promoted], [value]);
+      return text !== value.text && (value.isTrial || text === before[index]?.text);
+    });
+  }
+
+  /** Returns those of the values that have shown the least: those on trial, or else those that have never worked, or else those that have never started a program. */
+  listSuspects(values: ConfigValues): ConfigValue[] {
+    if (hasTrial(values)) return values.filter(({ isTrial }) => isTrial);
+
+    const { working, started = working } = this.#history;
+    const unproven = this.keepCurrent(listChanged(values, working));
+    return unproven.length > 0 ? unproven : listChanged(values, started);
+  }
+
+  /** Leaves out the values that no program would get again. */
+  keepCurrent(values: ConfigValues): ConfigValue[] {
+    const current = this.#listCurrentVersions();
+    return values.filter(({ versions }) => current.includes(versions));
+  }
+
+  findFailure(value: ConfigValue): Failure | undefined {
+    const { failures } = this.#history;
+    return failures.isSuspect(value) ? failures.find(value, this.#listCurrentVersions()) : undefined;
+  }
+
+  #findFallback(): ConfigValues {
+    const { working, started } = this.#history;
+    return working.map((value, index) => this.#chooseUsable([value], [started?.[index], value]));
+  }
+
+  /** Returns the first of `candidates` that exists and has not failed, or else the first of `fallbacks` that exists. */
+  #chooseUsable(candidates: Candidates, fallbacks: Candidates): ConfigValue {
+    const usable = candidates.filter((value) => value && !this.findFailure(value));
+    return [...usable, ...fallbacks].find((value) => value?.text !== undefined) ?? NO_VALUE;
+  }
+
+  /** A value that a program has got only by a reload counts too, because the next start would get it. */
+  #listCurrentVersions(): string[] {
+    const { working, started = working } = this.#history;
+    const current = listChanged(working, started).map(({ versions }) => versions);
+    for (const { wanted, promoted } of this.#entries) {
+      if (wanted) current.push(wanted.versions);
+      if (promoted) current.push(promoted.versions);
+    }
+    return current;
+  }
+}
