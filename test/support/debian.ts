@@ -31,6 +31,7 @@ const PROGRAMS = {
   nginx: ['nginx-light'],
   openssl: ['openssl'],
   patroni: ['patroni', `${PYTHON_MODULES}/patroni/dcs/etcd3.py`],
+  pgbouncer: ['pgbouncer'],
   postgres: ['postgresql', `${POSTGRESQL}/postgres`],
   prometheus: ['prometheus'],
   promtool: ['prometheus'],

@@ -72,6 +72,7 @@ class Project {
 
 const CLIENTS = new Project('test/tools/foreign/java-clients', 'java');
 const PAYMENTS = new Project('apps/examples/polyglot-shop/payments', 'java-payments');
+const BILLING = new Project('apps/examples/billing/api', 'java-billing');
 const TRACERS = new Project('test/tools/foreign/tracers', 'java-tracers');
 const METERED_SHOP = new Project('test/tools/foreign/metrics', 'java-metrics');
 const HTTP2_SERVERS = new Project('test/tools/foreign/http2-servers', 'java-http2-servers');
@@ -84,9 +85,16 @@ export function javaProgram(
   return project.isBuilt ? ['java', ...QUICK_START, '-cp', project.classPath, name] : missing(name);
 }
 
+/** Returns the variables with which `java Api` runs the example billing, or does as `javaProgram` does. */
+export function findBillingVariables(): NodeJS.ProcessEnv | undefined {
+  return BILLING.isBuilt
+    ? { CLASSPATH: BILLING.classPath, JDK_JAVA_OPTIONS: QUICK_START.join(' ') }
+    : missing('Api');
+}
+
 /** Fetches the pinned libraries and compiles the programs, unless that has been done. Rejects if it fails. */
 export async function buildJavaPrograms(): Promise<void> {
-  for (const project of [CLIENTS, PAYMENTS]) if (!project.isBuilt) await project.build();
+  for (const project of [CLIENTS, PAYMENTS, BILLING]) if (!project.isBuilt) await project.build();
 }
 
 /** Returns the commands of two traced services, and builds them if needed. Only the stress tier uses them, so `setup:interop` leaves them out. */
