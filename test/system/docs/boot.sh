@@ -1,9 +1,10 @@
 #!/bin/sh
-# The first process of a host, in namespaces of its own: boot.sh DIRECTORY NAME. It makes a private copy of this machine's
+# The first process of a host, in namespaces of its own: boot.sh DIRECTORY NAME NODE. It makes a private copy of this machine's
 # root on an overlay, with a user ops who has ssh and sudo, prints its process id, and becomes systemd.
 set -eu
 shared=$1
 name=$2
+node=$3
 read -r pid _ </proc/self/stat
 layers=$shared/$name
 mkdir "$layers"
@@ -24,6 +25,8 @@ mkdir dev/pts dev/shm run/old
 mount -t devpts -o newinstance,ptmxmode=666 devpts dev/pts
 ln -s pts/ptmx dev/ptmx
 mount --bind "$shared/files" mnt
+# The machine's own Node may be older than the guide asks for.
+mount --bind -o ro "$node" usr/bin/node
 pivot_root . run/old
 cd /
 umount -l /run/old

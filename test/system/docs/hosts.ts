@@ -133,7 +133,9 @@ class Host {
     // The host ends with this process, however that ends, and the kernel then removes its mounts and its network.
     const unshare = `setpriv --pdeathsig KILL unshare ${NAMESPACES.join(' ')} --fork --kill-child`;
     const script = `echo $$ >"$0/cgroup.procs" && exec ${unshare} sh "$@"`;
-    const machine = spawn('sh', ['-c', script, this.#cgroup, BOOT, shared, name], { env: { PATH } });
+    const machine = spawn('sh', ['-c', script, this.#cgroup, BOOT, shared, name, process.execPath], {
+      env: { PATH },
+    });
     this.#machine = machine;
     atExit(() => machine.kill('SIGKILL'));
     const errors = machine.stderr.toArray();
