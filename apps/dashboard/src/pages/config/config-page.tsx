@@ -44,7 +44,8 @@ const SUMMARY_EVERY_MS = 1000;
 /** A number stands for the dialog that restores this version. */
 type OpenDialog = 'patch' | 'rollback' | 'delete' | 'layer' | number;
 
-export function ConfigPage({ layer }: { readonly layer: Layer }) {
+/** Follows a layer. `live` is absent until all is known that a write needs for its condition. */
+function useLayer(layer: Layer) {
   const summary = usePolled((signal) => loadSummary(layer.name, signal), [], SUMMARY_EVERY_MS);
   const layers = summary.data?.layers ?? [];
   const own = layers.find((other) => isSameLayer(other, layer));
@@ -59,12 +60,19 @@ export function ConfigPage({ layer }: { readonly layer: Layer }) {
   const source = useLoaded((signal) => loadSource(layer, signal), [], [versions]);
   const origins = useLoaded((signal) => json(configs.layers(layer), signal).catch(ifMissing), [], [versions]);
 
-  const [dialog, open] = useState<OpenDialog>();
   const now = source.data;
   // The version of a text that may not be read comes from the list, and a write needs it as its condition.
   const isKnown = now !== undefined && (now !== 'hidden' || summary.data !== undefined) && hasSettled(latest);
-  const live = isKnown && { layer, now, version: findVersion(layer, now, own), isSecret, change };
-  const mayChange = mayPublish(layer) && isKnown;
+  const live = isKnown ? { layer, now, version: findVersion(layer, now, own), isSecret, change } : undefined;
+  const canRollBack = own !== undefined || isDeleted || (change !== undefined && isOpen(change));
+  return { summary, layers, deleted, own, isDeleted, canRollBack, latest, source, origins, live };
+}
+
+export function ConfigPage({ layer }: { readonly layer: Layer }) {
+  const { summary, layers, deleted, own, isDeleted, canRollBack, latest, source, origins, live } =
+    useLayer(layer);
+  const [dialog, open] = useState<OpenDialog>();
+  const mayChange = mayPublish(layer) && live !== undefined;
   const hasFields = origins.data?.values.some(({ path }) => path !== '');
   const offer = (name: OpenDialog, text: string) => (
     <button type="button" onClick={() => open(name)}>
@@ -76,14 +84,14 @@ export function ConfigPage({ layer }: { readonly layer: Layer }) {
       <PageTitle
         title={label(nameLayer(layer))}
         trail={[['Configurations', href(['config'])]]}
-        note={isSecret && <Badge tone="neutral">secret</Badge>}
+        note={summary.data?.secret && <Badge tone="neutral">secret</Badge>}
       >
         {mayChange && (
           <button type="button" class="primary" onClick={() => setQuery({ edit: 1 })}>
             {source.data === 'missing' ? 'Create' : 'Edit'}
           </button>
         )}
-        {mayChange && (own || isDeleted || (change && isOpen(change))) && offer('rollback', 'Roll back')}
+        {mayChange && canRollBack && offer('rollback', 'Roll back')}
         {mayChange && hasFields && offer('patch', 'Patch')}
         {mayChange && own && offer('delete', 'Delete')}
       </PageTitle>
@@ -102,24 +110,11 @@ export function ConfigPage({ layer }: { readonly layer: Layer }) {
         </div>
         {layers.length + deleted.length > 0 && (
           <Card title="Layers" aside={maySome('write', CONFIG_PREFIX) && offer('layer', 'New layer')}>
-            <Facts
-              facts={[
-                ...layers.map((other) => [namePlace(other), <LayerLink key="" layer={other} />] as const),
-                ...deleted.map(
-                  (other) =>
-                    [
-                      namePlace(other),
-                      <a key="" href={configHref(other)}>
-                        deleted
-                      </a>,
-                    ] as const,
-                ),
-              ]}
-            />
+            <LayerLinks layers={layers} deleted={deleted} />
           </Card>
         )}
       </div>
-      {mayChange && live && route.value.query.has('edit') && (
+      {mayChange && route.value.query.has('edit') && (
         <EditLayer {...live} known={summary.data} onClose={() => setQuery({ edit: undefined })} />
       )}
       {dialog !== undefined && live && (
@@ -141,6 +136,18 @@ function LayerDialog({ dialog, ...props }: WriteProps & { readonly dialog: OpenD
   if (dialog === 'patch') return <PatchLayer {...props} />;
   if (dialog === 'delete') return <DeleteLayer {...props} />;
   return dialog === 'rollback' ? <RollBack {...props} /> : <RollBack {...props} target={dialog} />;
+}
+
+function LayerLinks({ layers, deleted }: Required<Pick<ConfigSummary, 'layers' | 'deleted'>>) {
+  const linkDeleted = (layer: Layer) => <a href={configHref(layer)}>deleted</a>;
+  return (
+    <Facts
+      facts={[
+        ...layers.map((layer) => [namePlace(layer), <LayerLink key="" layer={layer} />] as const),
+        ...deleted.map((layer) => [namePlace(layer), linkDeleted(layer)] as const),
+      ]}
+    />
+  );
 }
 
 function LayerLink({ layer }: { readonly layer: ConfigSummary['layers'][number] }) {

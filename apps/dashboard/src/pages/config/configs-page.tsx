@@ -86,7 +86,7 @@ const COLUMNS: readonly Column<ConfigSummary>[] = [
 function ListPage() {
   const prefix = route.value.query.get('q') || undefined;
   const after = pageStart();
-  // Whoever searches for a name wants to know what has become of it.
+  // A search also tells what has become of a name.
   const deleted = route.value.query.has('deleted') || prefix !== undefined;
   const load = (signal: AbortSignal) =>
     json(configs.list({ all: true, deleted, prefix, after, limit: PAGE_NAMES }), signal);

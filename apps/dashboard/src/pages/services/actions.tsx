@@ -12,6 +12,7 @@ import { Field, ReasonField } from '../../ui/dialog.tsx';
 import { namespace } from '../../ui/location.ts';
 import { Notice } from '../../ui/states.tsx';
 import { nameInLane } from './condition.ts';
+import { beginOwnDrain } from './drains/own-drains.ts';
 import { forecastCalls } from './forecast.ts';
 import {
   findNewRegistration,
@@ -20,7 +21,6 @@ import {
   guardInstance,
   nameInstance,
 } from './guards.ts';
-import { beginOwnDrain } from './own-drains.ts';
 import type { Routing } from './routing.ts';
 
 type Action = 'Drain' | 'Resume' | 'Maintenance' | 'Weight' | 'Remove';

@@ -17,10 +17,10 @@ import { Notice } from '../../ui/states.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
 import { mayChangeInstance } from './actions.tsx';
 import { nameInLane } from './condition.ts';
-import { chooseOwnDrain, type Drain, groupDrains } from './drains.ts';
+import { chooseOwnDrain, type Drain, groupDrains } from './drains/drains.ts';
+import { beginOwnDrain, listOwnDrains } from './drains/own-drains.ts';
 import { type Forecast, forecastCalls } from './forecast.ts';
 import { type FindChange, findStatusChange, guardInstance, nameInstance } from './guards.ts';
-import { beginOwnDrain, listOwnDrains } from './own-drains.ts';
 
 const EVENTS_READ = 1000;
 const OVERFLOWS_SHOWN = 3;

@@ -72,6 +72,7 @@ function Details({ instance }: { readonly instance: Instance }) {
       {value} {field in override && <span class="muted">(set by an operator)</span>}
     </>
   );
+  const address = <Dotted text={instance.url ?? instance.address ?? 'none'} />;
   const lease = instance.leaseId && `${instance.leaseId}${ttl ? `, with a TTL of ${ttl} s` : ''}`;
   const metadata = Object.entries(instance.metadata);
   return (
@@ -97,12 +98,7 @@ function Details({ instance }: { readonly instance: Instance }) {
       <Card title="Registration">
         <Facts
           facts={[
-            [
-              'Address',
-              <code key="address">
-                <Dotted text={instance.url ?? instance.address ?? 'none'} />
-              </code>,
-            ],
+            ['Address', <code key="address">{address}</code>],
             ['Imported from', instance.origin],
             ...PLAIN_FIELDS.map(
               (name) =>

@@ -61,7 +61,8 @@ const ACTION: Column<Instance> = {
   cell: (instance) => <ActionButtons instance={instance} inRow />,
 };
 
-export function ServicePage({ service }: { readonly service: string }) {
+/** Follows a service. It has no `summary` while nothing shows that it exists, and `isUnknown` once all sources have said so. */
+function useService(service: string) {
   const resource = useInstances(namespace.value, service);
   const counted = useMemo(() => resource.data && summarizeService(service, resource.data), [resource.data]);
   const calls = useCalls(namespace.value, service);
@@ -79,6 +80,11 @@ export function ServicePage({ service }: { readonly service: string }) {
   );
   const isUnknown = !hasTraces && !lanes?.instances.length && [calls, events].every(hasSettled);
   const summary = hasTraces ? assessed : undefined;
+  return { resource, counted, summary, isUnknown, traffic, events, routing, lanes };
+}
+
+export function ServicePage({ service }: { readonly service: string }) {
+  const { resource, counted, summary, isUnknown, traffic, events, routing, lanes } = useService(service);
   const serving = summary?.serving ?? 0;
   const origins = useMemo(() => countBy(resource.data ?? [], ({ origin }) => origin), [resource.data]);
   const note = summary && (

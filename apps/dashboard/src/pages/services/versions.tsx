@@ -119,16 +119,12 @@ function VersionsCard(props: CardProps) {
       {mayChange && (running || versions.length > 1) && (
         <div class="body controls share">
           {local === instances ? 'Intended share' : 'Intended local share'} of
-          <select
-            aria-label="Version to shift"
-            disabled={Boolean(running)}
+          <VersionChoice
+            names={running ? [version] : versions.filter(Boolean)}
+            isFixed={Boolean(running)}
             value={version}
-            onChange={(event) => choose(event.currentTarget.value)}
-          >
-            {(running ? [version] : versions.filter(Boolean)).map((name) => (
-              <option key={name}>{name}</option>
-            ))}
-          </select>
+            onChange={choose}
+          />
           <input
             type="range"
             aria-label={`Share of ${version}`}
@@ -150,6 +146,28 @@ function VersionsCard(props: CardProps) {
       <Comparison {...props} version={version} />
       {change && <ChangeDialog service={service} instances={local} change={change} onClose={close} />}
     </Card>
+  );
+}
+
+type ChoiceProps = {
+  readonly names: readonly string[];
+  readonly isFixed: boolean;
+  readonly value: string;
+  readonly onChange: (version: string) => void;
+};
+
+function VersionChoice({ names, isFixed, value, onChange }: ChoiceProps) {
+  return (
+    <select
+      aria-label="Version to shift"
+      disabled={isFixed}
+      value={value}
+      onChange={(event) => onChange(event.currentTarget.value)}
+    >
+      {names.map((name) => (
+        <option key={name}>{name}</option>
+      ))}
+    </select>
   );
 }
 

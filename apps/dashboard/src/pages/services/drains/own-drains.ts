@@ -1,8 +1,8 @@
 /** Remembers the drains that were made in this browser. Without logins, nothing else tells them from a colleague's. */
 import { orElse } from '@muster/base';
 import type { Instance } from '@muster/contract';
-import { getEpoch } from '../../api/failover.ts';
-import { userName } from '../../api/session.ts';
+import { getEpoch } from '../../../api/failover.ts';
+import { userName } from '../../../api/session.ts';
 import type { OwnDrain } from './drains.ts';
 
 const STORED_DRAINS = 'muster-drains';
