@@ -19,7 +19,6 @@ export {
 } from './bytes.ts';
 export { type Clock, longTimers, type Timer } from './clock.ts';
 export { binarySearch } from './collections/binary-search.ts';
-export { groupBy } from './collections/group-by.ts';
 export { InFlightMap } from './collections/in-flight-map.ts';
 export { IntegerMap } from './collections/integer-map.ts';
 export { addRecent, setRecent } from './collections/recent.ts';
@@ -29,7 +28,6 @@ export { HASHED_CHARS_MAX, TextMap } from './collections/text-map.ts';
 export { Collector, readAtMost } from './collector.ts';
 export { listenToMarks, mark } from './coverage-marks.ts';
 export { crc32c } from './crc32c.ts';
-export { type Deferred, deferred } from './deferred.ts';
 export { nearest } from './did-you-mean.ts';
 export { goDurationMs, readDurationMs } from './duration.ts';
 export { isLoopbackHost, withBrackets, withDefaultHost, withoutBrackets } from './hosts.ts';

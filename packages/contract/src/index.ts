@@ -137,7 +137,7 @@ export {
   INSTANCE_STATUSES,
   ORIGIN_SOURCES,
 } from './gen/names.ts';
-export { JsonText, parseAnyNames, parseExactJson, writeJson } from './json/exact-json.ts';
+export { JsonText, parseExactJson, writeJson } from './json/exact-json.ts';
 export {
   hasInexactNumber,
   JSON_PARTS_MAX,

@@ -14,7 +14,6 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { beforeEach, it, type TestContext } from 'node:test';
-import { deferred } from '@muster/base';
 import { connect } from '@muster/sdk';
 import { findRegistry, holderFile } from '@muster/sdk/project';
 import { describeForeign, endpoints, Project } from '../../../apps/musterd/src/client/project.ts';
@@ -254,7 +253,7 @@ it('is found by programs that are started along with it, before it serves', asyn
   assert.equal(await asked(), url, 'what another process wrote stays');
 
   await musterd.ready(() => fetch(`${url}/version`));
-  const warned = deferred<string>();
+  const warned = Promise.withResolvers<string>();
   const muster = connect({ logger: { info() {}, warn: warned.resolve } });
   t.after(() => muster.close());
   muster.services.discover('orders').catch(() => {});

@@ -1,5 +1,5 @@
 /** What the protocols do with readers: follow, poll and list them, each with the client's permissions. */
-import { deferred, groupBy, onAbort, waitAtMost } from '@muster/base';
+import { onAbort, waitAtMost } from '@muster/base';
 import {
   type ConfigReader,
   type ConfigReaderList,
@@ -133,7 +133,7 @@ export class Following {
   ): Promise<PollResult> {
     let result: PollResult = { instruction: undefined, isNews: false };
     let failure: KvError | undefined;
-    const over = deferred<void>();
+    const over = Promise.withResolvers<void>();
     const follower = this.follow(request, {
       call: () => call,
       hasRoom: () => !result.isNews,
@@ -201,7 +201,7 @@ export class Following {
     const pairs = (census?.readers ?? []).flatMap((row) =>
       [...new Set(row.names)].map((name) => ({ name, row })),
     );
-    const byName = groupBy(pairs, ({ name }) => name);
+    const byName = Map.groupBy(pairs, ({ name }) => name);
     return configs.map((config) => ({
       ...config,
       readers: countReaders(byName.get(config.name)?.map(({ row }) => row) ?? []),

@@ -45,8 +45,6 @@ export function parseExactJson(text: string): unknown {
   );
 }
 
-export const parseAnyNames = (text: string): unknown => JSON.parse(text);
-
 /** In valid JSON this matches every string, with the colon that makes it a member name, and every number. */
 const STRING_OR_NUMBER = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|-?\d[\d.eE+-]*/g;
 

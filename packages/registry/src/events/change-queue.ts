@@ -1,5 +1,4 @@
 /** Watches one prefix, and keeps the changes with their times until some server has recorded their events. */
-import { type Deferred, deferred } from '@muster/base';
 import { countEventBytes } from '@muster/etcd';
 import type { Event, WatchRequest } from '@muster/kv';
 import type { Session } from '../election/session.ts';
@@ -28,7 +27,7 @@ export class ChangeQueue {
   #revision: number;
   #bytes = 0;
   /** The watch is paused until this promise resolves. */
-  #room: Deferred<void> | undefined;
+  #room: PromiseWithResolvers<void> | undefined;
 
   /**
    * The queue begins after `start`, and stays in that epoch. The history before `restoredAt` was discarded by a restore, which is no gap.
@@ -52,7 +51,7 @@ export class ChangeQueue {
         this.#add(events, lastRevision);
         if (this.#bytes < BYTES_MAX) return undefined;
         onNews();
-        this.#room = deferred();
+        this.#room = Promise.withResolvers();
         return this.#room.promise;
       },
       onAdvance: onNews,

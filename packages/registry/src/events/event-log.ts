@@ -1,5 +1,5 @@
 /** The recorded events: their keys, and a copy of them in memory. docs/internals/decisions/0057-events.md explains the design. */
-import { deferred, orElse, type Steps, sortInSteps, toSpan, utf8, utf8Text, waitAtMost } from '@muster/base';
+import { orElse, type Steps, sortInSteps, toSpan, utf8, utf8Text, waitAtMost } from '@muster/base';
 import { formatEpoch, KvError, type RegistryEvent } from '@muster/contract';
 import type { KeyValue, RequestOp, WatchBatch } from '@muster/kv';
 import { EVENTS_PREFIX, EVENTS_SPAN } from '@muster/services';
@@ -122,7 +122,7 @@ export class EventLog {
   position = formatPosition(0);
   readonly #session: Session;
   #following: Following | undefined;
-  #changed = deferred<true>();
+  #changed = Promise.withResolvers<true>();
 
   constructor(session: Session) {
     this.#session = session;
@@ -170,7 +170,7 @@ export class EventLog {
   }
 
   #follow(): Following {
-    const loaded = deferred<void>();
+    const loaded = Promise.withResolvers<void>();
     const closed = new AbortController();
     const reflector = new Reflector(this.#session, {
       request: EVENTS_SPAN,
@@ -226,7 +226,7 @@ export class EventLog {
 
   #notify(): void {
     this.#changed.resolve(true);
-    this.#changed = deferred();
+    this.#changed = Promise.withResolvers();
   }
 }
 

@@ -1,5 +1,5 @@
 /** Answers queries for events, and has them recorded. */
-import { deferred, onAbort, type Steps, sortInSteps, waitAtMost } from '@muster/base';
+import { onAbort, type Steps, sortInSteps, waitAtMost } from '@muster/base';
 import {
   DEFAULT_NAMESPACE,
   type EventList,
@@ -111,7 +111,7 @@ export class Events {
   async list(query: EventQuery, call: CallOptions, context = this.#context) {
     const { clock } = context;
     const endMs = clock.nowMs() + (query.wait?.ms ?? 0);
-    const woken = { now: deferred<undefined>() };
+    const woken = { now: Promise.withResolvers<undefined>() };
     const forget = onAbort(query.wait?.signal, () => woken.now.resolve(undefined));
     try {
       for (let isFirst = true; ; isFirst = false) {
@@ -124,7 +124,7 @@ export class Events {
         const result = await this.#readPage(query, header, access, call);
         if (result.events.length > 0 || clock.nowMs() >= endMs || query.wait?.signal?.aborted)
           return { header, result };
-        woken.now = deferred();
+        woken.now = Promise.withResolvers();
         await waitAtMost(clock, endMs - clock.nowMs(), Promise.race([changed, woken.now.promise]));
       }
     } finally {

@@ -55,7 +55,7 @@ export const JSON_HEADERS = { accept: 'application/json', 'content-type': 'appli
 /** Calls share this abort reason, because a stack trace is costly. With a falsy one, undici would still send the request. */
 const CALL_ENDED = /* @__PURE__ */ new Error('aborted');
 
-export type CallSpec = {
+type CallSpec = {
   /**
    * Proxies repeat PUT and DELETE when a member fails, and do not say so. A write must be a POST if a second copy could
    * do harm, or if its caller relies on `repeated`.
