@@ -70,8 +70,7 @@ export class ReplicaSet {
 
   /** Returns the values that a service could not use. */
   getFailures(key: string): Failures {
-    const failures = this.#failures.get(key) ?? new Failures();
-    this.#failures.set(key, failures);
+    const failures = this.#failures.getOrInsertComputed(key, () => new Failures());
     return failures;
   }
 
