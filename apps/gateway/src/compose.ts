@@ -51,11 +51,7 @@ export async function startGateway(values: FlagValues, log: Logger) {
   const assembly = await assembleServer(runtime, {
     role: 'gateway',
     tlsPorts: { client: tls },
-    keyFile: openKeyFile(
-      { server: `the gateway at ${peerPort.entry.address}`, path: runtime.policy.secretsKeyFile },
-      clock,
-      log,
-    ),
+    keyFile: openGatewayKeyFile(runtime, peerPort.entry.address),
     store,
     serverCalls: { authenticate: issuers.authenticate },
     issuers,
@@ -110,6 +106,9 @@ export async function startGateway(values: FlagValues, log: Logger) {
 }
 
 type Assembly = Awaited<ReturnType<typeof assembleServer>>;
+
+const openGatewayKeyFile = ({ policy, clock, log }: Runtime, address: string) =>
+  openKeyFile({ server: `the gateway at ${address}`, path: policy.secretsKeyFile }, clock, log);
 
 function openPeerPort(values: FlagValues, getAssembly: () => Assembly) {
   return openGatewayPort(

@@ -6,7 +6,7 @@ import { type KeyFile, type KeyFileContent, Keyring } from '@muster/registry';
 /** A change of the file counts after this time. */
 const FRESH_MS = 1000;
 
-export type KeyFileOptions = Pick<KeyFile, 'server'> & {
+type KeyFileOptions = Pick<KeyFile, 'server'> & {
   /** It is absent at a gateway without the flag. */
   readonly path: string | undefined;
   /** For a member's default file: whether the member is alone, and how it writes that file durably. */

@@ -171,6 +171,10 @@ async function testSecrets({ url, store, operator, root }: Setup): Promise<void>
 
   const remote = connectEtcd({ endpoints: [store] });
   try {
+    const { kvs } = await remote.api.range(toSpan('/'), { token: root.token });
+    const stored = Buffer.concat(kvs.map(({ value }) => value));
+    assert.ok(stored.includes('muster:aes-256-gcm') && !stored.includes('hunter'));
+
     const call = { token: operator.token };
     await assert.rejects(remote.api.range(toSpan('/muster-configs/'), call), { code: 'PERMISSION_DENIED' });
     const responses: WatchResponse[] = [];

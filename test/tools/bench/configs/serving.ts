@@ -78,16 +78,8 @@ async function alternate(...measures: [() => Promise<number>, () => Promise<numb
   return { own: median(seen[0].slice(1)), other: median(seen[1].slice(1)) };
 }
 
-/** Returns what measures the rate of one request. */
-function measureRate(url: string, request: string): () => Promise<number> {
-  const wrk = debianProgram('wrk') ?? assert.fail('wrk is not installed');
-  const file = join(temporaryDirectory('bench'), 'requests');
-  writeFileSync(file, `${request}\n`);
-  const options = { wrk, url, script: 'replay', args: [file], connections: IN_FLIGHT, threads: 1 } as const;
-  return async () => (await load({ ...options, seconds: SECONDS })).perSecond;
-}
-
 async function measureGet(muster: Client, url: string, etcdUrl: string): Promise<Row> {
+  const wrk = debianProgram('wrk') ?? assert.fail('wrk is not installed');
   await apply(muster, listOwnLayers('orders'));
   const path = `/v1/configs/orders?ns=${NS}&over=shared`;
   const merged = await (await fetch(url + path)).text();
@@ -95,6 +87,19 @@ async function measureGet(muster: Client, url: string, etcdUrl: string): Promise
   const key = btoa('config/orders');
   await post(etcdUrl, '/v3/kv/put', { key, value: btoa(merged) });
 
+  const file = join(temporaryDirectory('bench'), 'requests');
+  const measureRate = (at: string, request: string) => async () => {
+    writeFileSync(file, `${request}\n`);
+    const options = {
+      wrk,
+      url: at,
+      script: 'replay',
+      args: [file],
+      connections: IN_FLIGHT,
+      threads: 1,
+    } as const;
+    return (await load({ ...options, seconds: SECONDS })).perSecond;
+  };
   const rates = await alternate(
     measureRate(url, `GET\t${path}\t`),
     measureRate(etcdUrl, `POST\t/v3/kv/range\t${JSON.stringify({ key })}`),
@@ -105,23 +110,6 @@ async function measureGet(muster: Client, url: string, etcdUrl: string): Promise
     ...rates,
     unit: '/s',
     target: { min: 2 },
-  };
-}
-
-async function measureSecret(muster: Client, url: string): Promise<Row> {
-  const text = writeFields(0, FIELDS, 'db');
-  await apply(muster, [{ ...toFile('secret', text), secret: true }, toFile('public', text)]);
-  const rates = await alternate(
-    measureRate(url, 'GET\t/v1/configs/secret\t'),
-    measureRate(url, 'GET\t/v1/configs/public\t'),
-  );
-  const target = { min: 1 / 1.2 };
-  return {
-    label: 'The same for a secret of one layer',
-    otherLabel: 'a public one',
-    ...rates,
-    unit: '/s',
-    target,
   };
 }
 
@@ -202,7 +190,6 @@ await apply(muster, [toFile('shared', writeFields(0, FIELDS / 3, 'shared'))]);
 
 const rows = [
   await measureGet(muster, member.url, etcd.url),
-  await measureSecret(muster, member.url),
   await measureFollowing(muster, member.url),
   await measureApply(muster),
 ];

@@ -1,7 +1,7 @@
 /** Tells a restore whether a key file opens the secrets of its backup. */
 import { Keyring } from '@muster/store-access/keyring';
-import { readInputFile } from '../../command-line.ts';
 import { Failure } from '../../process/failure.ts';
+import { readInputFile } from '../../process/input-file.ts';
 
 export { Keyring };
 
