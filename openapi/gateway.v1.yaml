@@ -4509,7 +4509,7 @@ components:
           description: Whether an `apply` has written the layer. Only a list of configurations says so.
     ConfigFields:
       type: object
-      description: The paths of the fields that a change touches, such as `limits.rate`.
+      description: The paths of the fields that a change touches, such as `limits.rate`. For a secret, a list is empty or has only `(hidden)`.
       required: [added, removed, changed]
       properties:
         added:
@@ -4610,7 +4610,7 @@ components:
           description: The later version, or that of the second namespace's own layer. It is 0 if there is none.
         hidden:
           type: boolean
-          description: The values are left out, because the client may not read this secret.
+          description: The values are left out and each path is `(hidden)`, because the client may not read this secret.
         differences:
           type: array
           items: { $ref: "#/components/schemas/ConfigDifference" }
@@ -4646,7 +4646,7 @@ components:
           description: One of the layers is a secret.
         hidden:
           type: boolean
-          description: The values are left out, because the client may not read that secret.
+          description: The values, and the names of the secret's fields, are left out, because the client may not read that secret.
         values:
           type: array
           items: { $ref: "#/components/schemas/ConfigOrigin" }
@@ -4693,7 +4693,7 @@ components:
           description: Its value is on trial.
         reason:
           type: string
-          description: Why it has refused a value. For a secret, only those who may read it see this.
+          description: Why it has refused a value. If that could quote a secret, only those who may read the secret see it.
     ReaderCounts:
       type: object
       description: How many readers are in each state.

@@ -84,7 +84,7 @@ test('two of three members are lost after a user was removed', async (t) => {
   await ctl('snapshot save old.db');
   for (const name of ['first.db', 'second.db']) copyFileSync(join(scratch, 'old.db'), join(scratch, name));
   writeFileSync(accessFile, 'services: { orders: {} }');
-  await ctl('access apply access.yaml --prune');
+  await ctl('access apply access.yaml --replace-all');
   await fetch(`${survivor.clientUrl}/v3/maintenance/alarm`, {
     method: 'POST',
     body: '{"action":"ACTIVATE","memberID":"1","alarm":"NOSPACE"}',

@@ -2118,7 +2118,7 @@ export interface components {
             /** @description Whether an `apply` has written the layer. Only a list of configurations says so. */
             applied?: boolean;
         };
-        /** @description The paths of the fields that a change touches, such as `limits.rate`. */
+        /** @description The paths of the fields that a change touches, such as `limits.rate`. For a secret, a list is empty or has only `(hidden)`. */
         ConfigFields: {
             /** @description The fields that are new. */
             added: string[];
@@ -2187,7 +2187,7 @@ export interface components {
             from: number;
             /** @description The later version, or that of the second namespace's own layer. It is 0 if there is none. */
             to: number;
-            /** @description The values are left out, because the client may not read this secret. */
+            /** @description The values are left out and each path is `(hidden)`, because the client may not read this secret. */
             hidden?: boolean;
             /** @description The fields that differ. */
             differences: components["schemas"]["ConfigDifference"][];
@@ -2209,7 +2209,7 @@ export interface components {
             layers: components["schemas"]["ConfigLayerSummary"][];
             /** @description One of the layers is a secret. */
             secret?: boolean;
-            /** @description The values are left out, because the client may not read that secret. */
+            /** @description The values, and the names of the secret's fields, are left out, because the client may not read that secret. */
             hidden?: boolean;
             /** @description The fields. */
             values: components["schemas"]["ConfigOrigin"][];
@@ -2241,7 +2241,7 @@ export interface components {
             layers: components["schemas"]["ConfigLayer"][];
             /** @description Its value is on trial. */
             trial?: boolean;
-            /** @description Why it has refused a value. For a secret, only those who may read it see this. */
+            /** @description Why it has refused a value. If that could quote a secret, only those who may read the secret see it. */
             reason?: string;
         };
         /** @description How many readers are in each state. */
