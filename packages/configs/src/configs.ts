@@ -26,7 +26,7 @@ import {
   type DeleteOptions,
   type LayerText,
   type WriteOptions,
-} from './store/commands.ts';
+} from './store/drafting/commands.ts';
 import { requireValid } from './store/history.ts';
 import type { LayerId, Selection } from './store/layer-id.ts';
 import { maintain } from './store/maintenance.ts';

@@ -4,7 +4,7 @@ export { createVersionTag, namesVersion } from './readers/etags.ts';
 export type { Follower, FollowRequest } from './readers/follower.ts';
 export { type Departure, FIELDS_MAX, type Instruction } from './readers/subscription.ts';
 export { TRIAL_LEASE_MS } from './readers/trial-leases.ts';
-export type { WriteOptions } from './store/commands.ts';
+export type { WriteOptions } from './store/drafting/commands.ts';
 export { type LayerId, listLayers, type Selection, toLayerKey } from './store/layer-id.ts';
 export type { Value } from './store/merged-values.ts';
 export type { Change, Version } from './store/records.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { sleep } from '@muster/base';
-import type { DeleteOptions } from '../src/store/commands.ts';
+import type { DeleteOptions } from '../src/store/drafting/commands.ts';
 import { OWN, type Server, startAlone, toId } from './servers.ts';
 
 const DONE = { wait: { until: 'done', ms: 100_000 } } as const;

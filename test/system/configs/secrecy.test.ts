@@ -21,7 +21,7 @@ import { enableAuth } from '../../support/users.ts';
 const PASSWORD = 'swordfish';
 const SECRET = { password: PASSWORD };
 const NEEDS_PASSWORD = z.object({ password: z.string() });
-const NAMES = ['deleted', 'withdrawn', 'tunnel', 'shop', 'shop-db', 'checked', 'checked-db'];
+const NAMES = ['deleted', 'withdrawn', 'tunnel', 'shop', 'shop-db', 'checked', 'mail', 'mail-db'];
 const toAccessFile = (config: readonly string[]) => ({
   services: { app: { config }, other: { config: NAMES } },
   users: { vera: { role: 'viewer' }, bob: { role: 'operator' } },
@@ -174,23 +174,23 @@ describe("a reader's reason", { concurrency: true }, () => {
     assert.match(await explain(publish(root, 'shop-db', bad)), /keys\.swordfish: expected number/);
   });
 
-  test("of a check masks the service's variables, and beside a secret has only Muster's words", async (t) => {
-    const [root, bob] = [open('root'), open('bob')];
-    await publish(root, 'checked', { pool: 5 }, false);
+  /** Resolves with what an operator is told when the check refuses a change of the first name. */
+  async function failCheck(t: TestContext, ...names: [string, ...string[]]): Promise<string> {
     const check =
       '--config-check=[ "$POOL" -gt 0 ] || { echo "no pool of $POOL for $DATABASE_URL"; exit 1; }';
-    const child = createHost(t, 'checked,checked-db', 'other').run(check);
+    await publish(open('root'), names[0], { pool: 5 }, false);
+    const child = createHost(t, names.join(), 'other').run(check);
     await until(() => assert.match(child.output, /started with/));
+    return explain(publish(open('bob'), names[0], { pool: 0 }, false));
+  }
 
-    const refuse = () => explain(publish(bob, 'checked', { pool: 0 }, false));
-    assert.match(await refuse(), /exit status 1: no pool of 0 for \$DATABASE_URL/);
+  test("has a check's output with the service's variables masked", async (t) => {
+    assert.match(await failCheck(t, 'checked'), /exit status 1: no pool of 0 for \$DATABASE_URL/);
+  });
 
-    const text = JSON.stringify(SECRET);
-    await send(
-      root,
-      configs.set({ name: 'checked-db' }, { text, secret: true }, { now: true, force: true, wait: 0 }),
-    );
-    await until(async () => assert.match(await refuse(), /its check ended with exit status 1(?!:)/));
+  test("has only Muster's own words about a check that has seen a secret", async (t) => {
+    await publish(open('root'), 'mail-db', SECRET);
+    assert.match(await failCheck(t, 'mail', 'mail-db'), /its check ended with exit status 1(?!:)/);
   });
 });
 

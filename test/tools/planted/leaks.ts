@@ -12,14 +12,14 @@ export const LEAKS = [
   leak(
     'text-is-logged-in-base64',
     /^a (name|value) in a log$/,
-    'store/commands.ts',
+    'store/drafting/commands.ts',
     'const id = toLayerId(layer);',
     "const id = toLayerId(layer); console.error(Buffer.from('x' + text).toString('base64'));",
   ),
   leak(
     'names-are-stored',
     /^a name in (the file|the backup|a range over gRPC|POST \/v3\/|GET \/v1\/kv)/,
-    'store/drafts.ts',
+    'store/drafting/drafts.ts',
     "edit.secret ? 'kinds' : 'values'",
     "'values'",
   ),

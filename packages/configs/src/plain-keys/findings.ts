@@ -1,6 +1,6 @@
 /** What the servers have found in keys under `config/`, as versions that no client has asked for and that have no rollout. */
 import { hideDigests } from '../store/digests.ts';
-import { createChangeId } from '../store/drafts.ts';
+import { createChangeId } from '../store/drafting/drafts.ts';
 import type { Content } from '../store/edits.ts';
 import { toDefaultLayer } from '../store/layer-id.ts';
 import { toPlainKey } from '../store/own-store.ts';

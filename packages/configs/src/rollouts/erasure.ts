@@ -9,7 +9,7 @@ import { endProgress } from '../progress/plan.ts';
 import type { Census } from '../readers/facts.ts';
 import type { Readers } from '../readers/readers.ts';
 import { hasLeft } from '../readers/standing.ts';
-import type { CommandHost, DeleteOptions } from '../store/commands.ts';
+import type { CommandHost, DeleteOptions } from '../store/drafting/commands.ts';
 import { describeLayer, isDefaultLayer, type LayerId, toLayerKey } from '../store/layer-id.ts';
 import { pack, toPlainKey, type Unit } from '../store/own-store.ts';
 import type { StoreParts } from '../store/parts.ts';

@@ -2,7 +2,7 @@
 import { type ConfigHiding, type ConfigRollout, type ConfigRolloutPatch, KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { hasLeft, summarizeFinally } from '../readers/standing.ts';
-import type { CommandHost, WriteOptions, Written } from '../store/commands.ts';
+import type { CommandHost, WriteOptions, Written } from '../store/drafting/commands.ts';
 import { describeLayer, type LayerId } from '../store/layer-id.ts';
 import type { StoreParts } from '../store/parts.ts';
 import type { Change } from '../store/records.ts';

@@ -2,18 +2,18 @@
 import type { Prng } from '@muster/base';
 import { type ConfigFields, KvError, unless } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
-import { OPEN_CHANGES_MAX } from '../progress/plan.ts';
-import type { Progress } from '../progress/progress.ts';
-import { hideDigests, inheritTokens } from './digests.ts';
-import { refuseExposedSecrets } from './drafting/exposure.ts';
-import { checkDraft } from './drafting/stacks.ts';
-import { type Edit, loadContent } from './edits.ts';
-import { describeLayer, type LayerId, toLayerId, toLayerKey } from './layer-id.ts';
-import { cut } from './own-store.ts';
-import type { StoreParts } from './parts.ts';
-import { type Authorship, type Change, findFallback, type Version } from './records.ts';
-import { measureText } from './texts.ts';
-import type { Draft } from './writer.ts';
+import { OPEN_CHANGES_MAX } from '../../progress/plan.ts';
+import type { Progress } from '../../progress/progress.ts';
+import { hideDigests, inheritTokens } from '../digests.ts';
+import { type Edit, loadContent } from '../edits.ts';
+import { describeLayer, type LayerId, toLayerId, toLayerKey } from '../layer-id.ts';
+import { cut } from '../own-store.ts';
+import type { StoreParts } from '../parts.ts';
+import { type Authorship, type Change, findFallback, type Version } from '../records.ts';
+import { measureText } from '../texts.ts';
+import type { Draft } from '../writer.ts';
+import { refuseExposedSecrets } from './exposure.ts';
+import { checkDraft } from './stacks.ts';
 
 /** The names of fields may take this much of a change's record. */
 const FIELDS_CHARS_MAX = 200_000;

@@ -1,19 +1,19 @@
 /** Writes the changes that clients ask for. A change begins as an offer, and its rollout decides the rest. */
 import { type ConfigDrift, type ConfigFormat, KvError, toBase64 } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
-import { type PlanOptions, startProgress } from '../progress/plan.ts';
-import { type ApplyPlan, ApplyPlanner, type ApplyRequest, planClaims } from './apply.ts';
-import { type Effects, listEffects } from './drafting/effects.ts';
+import { type PlanOptions, startProgress } from '../../progress/plan.ts';
+import { type ApplyPlan, ApplyPlanner, type ApplyRequest, planClaims } from '../apply.ts';
+import { type Edit, findRollbackTarget, getLayerOfFile, loadContent, parseFiles } from '../edits.ts';
+import { noSuchLayer, readHistory } from '../history.ts';
+import { describeLayer, type LayerId, toLayerId, toLayerKey } from '../layer-id.ts';
+import { cut } from '../own-store.ts';
+import type { PlainKeys, StoreParts } from '../parts.ts';
+import { createPatcher, writeInTurn } from '../patches.ts';
+import { type Change, signVersions, type Version } from '../records.ts';
+import { findCandidate } from '../table.ts';
+import type { Draft } from '../writer.ts';
 import { Drafter, type Intent } from './drafts.ts';
-import { type Edit, findRollbackTarget, getLayerOfFile, loadContent, parseFiles } from './edits.ts';
-import { noSuchLayer, readHistory } from './history.ts';
-import { describeLayer, type LayerId, toLayerId, toLayerKey } from './layer-id.ts';
-import { cut } from './own-store.ts';
-import type { PlainKeys, StoreParts } from './parts.ts';
-import { createPatcher, writeInTurn } from './patches.ts';
-import { type Change, signVersions, type Version } from './records.ts';
-import { findCandidate } from './table.ts';
-import type { Draft } from './writer.ts';
+import { type Effects, listEffects } from './effects.ts';
 
 /** The options of every write. */
 export type WriteOptions = PlanOptions & {
