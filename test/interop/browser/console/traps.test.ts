@@ -394,7 +394,7 @@ async function secretRotation(): Promise<void> {
   ] as const) {
     await card('Layers').getByText(`version ${version}`).waitFor();
     await button(verb).click();
-    if (verb === 'Roll back') await page.getByRole('dialog', { name: /to version/ }).waitFor();
+    if (verb === 'Roll back') await dialog().getByRole('table', { name: 'Changed fields' }).waitFor();
     // A rotation also drops the version to which the rollback would return.
     await expectConflict(verb, `after-${version}`, verb === 'Delete' ? /by root/ : /has no version/);
     await submit('Cancel');
