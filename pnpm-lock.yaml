@@ -491,12 +491,13 @@ importers:
       '@muster/registry':
         specifier: workspace:*
         version: link:../registry
-      '@muster/services':
-        specifier: workspace:*
-        version: link:../services
       pino:
         specifier: ^10.4.0
         version: 10.4.0
+    devDependencies:
+      '@muster/services':
+        specifier: workspace:*
+        version: link:../services
 
   packages/disk:
     dependencies:

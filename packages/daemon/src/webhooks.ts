@@ -5,9 +5,7 @@ import { readFileSync } from 'node:fs';
 import { type IncomingMessage, request as plain } from 'node:http';
 import { request as secure } from 'node:https';
 import { orElse } from '@muster/base';
-import type { EventType } from '@muster/contract';
-import type { Delivery, Receiver } from '@muster/registry';
-import { EVENT_TYPES, formatEventSentence } from '@muster/services';
+import { type Delivery, EVENT_TYPES, type Receiver } from '@muster/registry';
 import { BadValue, parseNames } from './flag-values.ts';
 
 type WebhookSettings = {
@@ -49,7 +47,7 @@ export function readWebhookSecrets(file: string): Uint8Array[] {
 export function parseWebhookTypes(text: string): Receiver['types'] {
   if (text === '' || text === 'all') return text || undefined;
 
-  const types = parseNames(text) as EventType[];
+  const types = parseNames(text) as (typeof EVENT_TYPES)[number][];
   if (types.every((type) => EVENT_TYPES.includes(type))) return types;
   throw new BadValue(`expected all, or some of ${EVENT_TYPES.join(', ')}`);
 }
@@ -76,9 +74,8 @@ export function createReceivers(
 }
 
 /** The body has no `type`, because Mattermost would take that for the type of its post. */
-export function toRequest({ id, event }: Delivery, secrets: WebhookSettings['secrets'], nowMs: number) {
-  const text = escapeForChats(formatEventSentence(event));
-  const body = JSON.stringify({ text, timestamp: event.time, data: event });
+export function toRequest({ id, text, event }: Delivery, secrets: WebhookSettings['secrets'], nowMs: number) {
+  const body = JSON.stringify({ text: escapeForChats(text), timestamp: event.time, data: event });
   const timestamp = Math.floor(nowMs / 1000);
   const sign = (secret: Uint8Array) =>
     `v1,${createHmac('sha256', secret).update(`${id}.${timestamp}.${body}`).digest('base64')}`;

@@ -1,3 +1,4 @@
+export { EVENT_TYPES } from '@muster/services';
 export { Keyring } from '@muster/store-access/keyring';
 export type { KnownService } from './cache/cached-service.ts';
 export type { ServiceCache, ServiceQuery, Subscription } from './cache/service-cache.ts';

@@ -6,7 +6,7 @@ import { getScheduler } from '@muster/admission';
 import { backoffDelayMs, type Steps, sleep, sortInSteps, utf8, utf8Text, Waiters } from '@muster/base';
 import { type EventType, ifAbsent } from '@muster/contract';
 import type { Compare } from '@muster/kv';
-import { EVENTS_PREFIX } from '@muster/services';
+import { EVENTS_PREFIX, formatEventSentence } from '@muster/services';
 import { campaign } from '../election/election.ts';
 import type { Session } from '../election/session.ts';
 import { EVERYWHERE } from './derive.ts';
@@ -23,6 +23,8 @@ import {
 /** An event as a receiver gets it. `id` is the same in each attempt. */
 export type Delivery = {
   readonly id: string;
+  /** The event as a sentence of plain text. */
+  readonly text: string;
   readonly event: Omit<StoredEvent, 'index'> & { readonly ns?: string };
 };
 
@@ -176,5 +178,6 @@ type Found = { readonly chunk: Chunk; readonly event: StoredEvent };
 /** The time is part of the id, because a restored store may use a revision again. */
 function toDelivery({ ns }: Chunk, { index, ...event }: StoredEvent): Delivery {
   const id = `evt_${event.revision}_${index}_${Date.parse(event.time)}`;
-  return { id, event: ns === EVERYWHERE ? event : { ...event, ns } };
+  const placed = ns === EVERYWHERE ? event : { ...event, ns };
+  return { id, text: formatEventSentence(placed), event: placed };
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RegistryEvent } from '@muster/contract';
 import { describeRoutes } from '../routing/rules.ts';
-import { wordEvent } from './describe-event.ts';
+import { formatEventSentence, wordEvent } from './describe-event.ts';
 
 test('traffic rules are worded as what the service now does', () => {
   const beta = { headers: { 'x-beta': '1' }, to: [{ version: '3' }] };
@@ -50,4 +50,13 @@ test('an event is a sentence, whose colour is that of the state to which it has 
     ['status=draining', 'status=draining', 'neutral: s/i got another reason for its override'],
   ] as const)
     assert.equal(word({ type: 'override', from, ...(to && { to }) }), sentence);
+});
+
+test('a sentence for a chat has the namespace, the author and the reason', () => {
+  const event = { type: 'deregistered', time: '', revision: 2, service: 'a', instance: 'b' } as const;
+  assert.equal(formatEventSentence(event), 'a/b deregistered.');
+  assert.equal(
+    formatEventSentence({ ...event, ns: 'prod', user: 'ann', address: '10.0.0.1', reason: 'bad disk' }),
+    'In prod: a/b deregistered by ann at 10.0.0.1: "bad disk".',
+  );
 });
