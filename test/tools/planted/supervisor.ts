@@ -149,7 +149,7 @@ export const SUPERVISOR_BUGS = [
     "spec.kind === 'server' && !hasListened",
     'false',
   ),
-  bug('job-is-replaced', 'once', READER, " && this.history.spec.kind !== 'job'", ''),
+  bug('job-joins-rollouts', 'taken', READER, " && this.history.spec.kind !== 'job'", ''),
   bug(
     'worker-runs-twice',
     'exclusive',
