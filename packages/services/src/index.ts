@@ -90,6 +90,7 @@ export {
   toLaneNamespace,
   toOriginKey,
 } from './keys/service-keys.ts';
+export { listCalled } from './routing/called-instances.ts';
 export {
   type CompiledRoute,
   type CompiledTarget,

@@ -1,6 +1,6 @@
 /** Decides which of a view's instances are to be called. */
 import type { Instance, InstanceFilter, Routing } from '@muster/contract';
-import { compileRoutes, computeShares, findCatchAll, isServing } from '@muster/services';
+import { isServing, listCalled } from '@muster/services';
 
 /** Keeps the order of `all`, which is sorted by service. A filter on the status asks for more than the instances to call. */
 export function listToCall(
@@ -16,8 +16,8 @@ export function listToCall(
 
 /** Returns those with a share of the catch-all route, as the adapters do, or else the local ones that serve, or else all that are `up`. */
 function listOfService(own: Instance[], { health }: InstanceFilter, rules: Routing | undefined): Instance[] {
-  const shares = rules && computeShares(findCatchAll(compileRoutes(rules)), own);
-  if (shares) return own.filter((instance) => shares.has(instance));
+  const called = rules && listCalled(rules, own);
+  if (called?.length) return called;
 
   const local = own.filter(
     (instance) => !instance.cluster && isServing(health ? { ...instance, health: 'passing' } : instance),
