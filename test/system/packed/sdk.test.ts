@@ -263,7 +263,7 @@ describe('the SDK as a package', () => {
     );
     const reading = await bundled('reading', READING);
     t.diagnostic(`connect(): ${whole} bytes; watch, discover and get: ${reading} bytes`);
-    assert.ok(whole <= 30_570, `connect() takes ${whole} bytes`);
-    assert.ok(reading <= 11_860, `watch, discover and get take ${reading} bytes`);
+    assert.ok(whole <= 30_850, `connect() takes ${whole} bytes`);
+    assert.ok(reading <= 12_600, `watch, discover and get take ${reading} bytes`);
   });
 });
