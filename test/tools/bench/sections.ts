@@ -34,6 +34,7 @@ export function listSections(checkout?: string): Section[] {
       heading: 'The registry',
       commands: runStages('requests', 'large registry', 'subscribers'),
     },
+    { name: 'prefix', heading: 'Discovery by prefix', commands: [{ args: ['prefix/main.ts'] }] },
     {
       name: 'fleet',
       heading: 'Fleets and deploys',
