@@ -52,13 +52,13 @@ test('no row of the page is there twice, and only its top names a machine', () =
 });
 
 test("a measurement replaces only its section's tables, and all of them", () => {
-  const tables = ['| first |\n| --- |\n| $& |', '| second |\n| --- |\n| 2 |'];
+  const tables = ['| first |\n| --- |\n| $& |', '| second |\n| --- |\n| 2 |', '| third |\n| --- |\n| 3 |'];
   const changed = replaceTables(page, 'Configurations', tables);
   assert.deepEqual(findTables(findSection(changed, 'Configurations')), tables);
 
   const earlier = findTables(findSection(page, 'Configurations'));
   assert.equal(replaceTables(changed, 'Configurations', earlier), page);
-  assert.throws(() => replaceTables(page, 'Configurations', tables.slice(1)), /has 2 tables, and got 1/);
+  assert.throws(() => replaceTables(page, 'Configurations', tables.slice(1)), /has 3 tables, and got 2/);
 });
 
 test('long sections run on request, and that of the checksums needs a checkout', () => {

@@ -68,7 +68,7 @@ export function listSections(checkout?: string): Section[] {
       commands: [
         { args: ['configs/serving.ts'] },
         { args: ['configs/main.ts'], quick: ['--readers=20', '--rounds=1', '--seconds=4'] },
-        { args: ['configs/secrets.ts'] },
+        { args: ['secrets/main.ts'] },
       ],
     },
     { name: 'merging', heading: 'Merging layers', commands: [{ args: ['--expose-gc', 'merging/main.ts'] }] },

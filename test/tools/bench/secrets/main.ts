@@ -1,5 +1,5 @@
 /**
- * `node test/tools/bench/configs/secrets.ts [--quick]`
+ * `node test/tools/bench/secrets/main.ts [--quick]`
  *
  * Measures reads of a secret beside those of a public configuration with the same value, on one member with logins and events. It names
  * each reader that misses the target. `--quick` only shows that the benchmark runs.
