@@ -148,7 +148,7 @@ export const SCRIPTS: Readonly<Record<string, Script>> = {
   'reset-is-not-repeated': {
     what: 'an idempotent call whose instance dies under it goes to another',
     async play(world) {
-      const [dying] = await startIn(world, 'a', 'a');
+      const [dying] = await startIn(world, 'a', 'a', 'a');
       for (let i = 0; i < 20; i++) world.call();
       await world.wait(1.5);
       world.fleet.end(dying, 'dies');
