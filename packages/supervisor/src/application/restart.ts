@@ -350,8 +350,12 @@ export class Restart {
 
     // Changes of the `configs` may have replaced any of the replicas.
     const replicas = this.#replicas.list(this.#spec.key);
-    this.#added = replicas.filter(({ spec }) => spec === this.#spec);
-    this.#batch = { ...this.#batch, old: replicas.filter(({ spec }) => spec !== this.#spec) };
+    // An old replica has the new spec if an earlier attempt of this restart has left it.
+    const old = replicas.filter(
+      (replica) => replica.spec !== this.#spec || this.#batch.old.includes(replica),
+    );
+    this.#added = replicas.filter((replica) => !old.includes(replica));
+    this.#batch = { ...this.#batch, old };
     if (!this.#verdict) return 'reverting';
 
     const { version } = this.#spec.fields;

@@ -18,6 +18,8 @@ const FAILED_SEEDS = [
   2_303_346,
   // Replicas ended for good on a bad first value, while its repair waited for the change of another replica.
   2_310_680,
+  // A restart that was tried again as a canary kept a replica of its first attempt.
+  5_536,
 ];
 
 test(`the supervisor keeps its promises in ${SEEDS} simulated applications`, async () => {
