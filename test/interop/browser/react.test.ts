@@ -90,6 +90,26 @@ export function show(mode) {
 }
 `;
 
+/** Lists the instances of all tenants, with a client of its own. */
+const TENANTS = `
+import { connect } from '@muster/sdk';
+import { MusterProvider, useService } from '@muster/sdk/react';
+import { createElement as h } from 'react';
+import { createRoot } from 'react-dom/client';
+
+function Tenants() {
+  const { data = [] } = useService('tenant-*', { zone: 'eu' });
+  return h('p', null, 'tenants: ' + data.map(({ service }) => service).sort().join(' '));
+}
+
+export function show(token) {
+  const client = connect({ endpoints: import.meta.env.MUSTER_ENDPOINTS, auth: { token } });
+  const root = createRoot(document.body.appendChild(document.createElement('div')));
+  root.render(h(MusterProvider, { client }, h(Tenants)));
+  return client.services.discover('ten*').catch((error) => error.code);
+}
+`;
+
 type Seen = { readonly keys: string[]; readonly instances: number[]; readonly stale: number };
 type Tab = { readonly page: Page; readonly urls: string[]; readonly log: string[]; readonly errors: Error[] };
 
@@ -129,6 +149,7 @@ describe('the React example, with users and tokens of 5 s', { skip: CHROMIUM ===
     cpSync(EXAMPLE, cwd, { recursive: true });
     writeFileSync(join(cwd, 'recorder.js'), RECORDER);
     writeFileSync(join(cwd, 'activity.js'), ACTIVITY);
+    writeFileSync(join(cwd, 'tenants.js'), TENANTS);
     await install(cwd, [await packed(NAMES.sdk)]);
     cluster = await startMuster(3, { flags: ['--bcrypt-cost=4', createTokenSecretFlag()] });
     const { endpoints } = cluster;
@@ -175,6 +196,24 @@ describe('the React example, with users and tokens of 5 s', { skip: CHROMIUM ===
     const renders = await run<{ hasData: boolean; isStale: boolean }[]>('renders');
     assert.ok(renders.every(({ hasData }) => hasData));
     assert.ok(renders.some(({ isStale }) => isStale));
+  });
+
+  test('follows services by a prefix, with a token for that prefix alone, on a socket and on a stream', async () => {
+    const add = (service: string, zone: string) =>
+      writer.kv.put(`/muster/default/services/${service}/a`, JSON.stringify({ url: 'http://a/', zone }));
+    const waitFor = (text: string) =>
+      Promise.all(tabs.map(({ page }) => page.getByText(text, { exact: true }).waitFor()));
+    const { token } = await writer.auth.createToken({ services: ['tenant-*'] });
+    await Promise.all([add('tenant-1', 'eu'), add('tenant-2', 'us'), add('tenants', 'eu')]);
+
+    for (const { page } of tabs) {
+      const wider = await page.evaluate(`import("/tenants.js").then(({ show }) => show("${token}"))`);
+      assert.equal(wider, 'PERMISSION_DENIED');
+    }
+    await waitFor('tenants: tenant-1');
+
+    await add('tenant-3', 'eu');
+    await waitFor('tenants: tenant-1 tenant-3');
   });
 
   stressTest('misses and repeats no event through a rolling restart', async () => {
