@@ -5234,7 +5234,11 @@ components:
       type: object
       required: [servers, stored]
       properties:
-        inUse: { type: string, description: The id of the key that encrypts new secrets. It is absent until a key has been needed. }
+        inUse:
+          {
+            type: string,
+            description: The id of the key that encrypts new secrets. It is absent until a key has been needed.,
+          }
         servers:
           type: array
           items:
@@ -5254,7 +5258,11 @@ components:
             type: object
             required: [count, names]
             properties:
-              key: { type: string, description: The id of the key. It is absent for secrets that are not encrypted yet. }
+              key:
+                {
+                  type: string,
+                  description: The id of the key. It is absent for secrets that are not encrypted yet.,
+                }
               count: { type: integer, description: The number of these layers and checks. }
               names: { type: array, items: { type: string }, description: The first ten of them. }
     ClusterStatus:

@@ -174,6 +174,10 @@ export function discoveryTests(getTarget: () => Target): void {
       (await read<ObserverList>(`/v1/services/${service}/observers`)).seen;
     await until(async () => assert.equal(await countSeen('payments-eu'), 1));
     assert.equal(await countSeen('payments'), 0);
+
+    const shown = await caller.services.discover('payments-*');
+    await applyAccess(store, { services: { router: { calls: ['payments-e*'] } } }, '--user=root:pw');
+    await until(() => assert.deepEqual([shown.all, views[0]?.all], [[], []]));
   });
 }
 

@@ -58,6 +58,21 @@ describe('musterd run', { concurrency: true, timeout: 120_000 }, () => {
     assert.deepEqual([await refused.stop(), listSteps(refused)], ['exit code 1', null]);
   });
 
+  test('fails a job that gets no usable value, and does not run it with the value of its last run', async () => {
+    const flags = ['--job', '--start-period=3s', '--config-check=test "$RATE" != bad'];
+    const runJob = async () => {
+      const job = run('nightly', flags, 'echo "begins with $RATE"; sleep 1.5');
+      return [await job.exited, listSteps(job)];
+    };
+    assert.deepEqual(await runJob(), ['exit code 1', null]);
+
+    await setRate('nightly', 1);
+    assert.deepEqual(await runJob(), ['exit code 0', ['begins with 1']]);
+
+    await setRate('nightly', 'bad');
+    assert.deepEqual(await runJob(), ['exit code 1', null]);
+  });
+
   test('ends a worker before its successor starts, and rolls back a value with which that crashes', async () => {
     await setRate('worker', 1);
     const worker = run('worker', ['--worker', '--healthcheck=test -e "$MUSTER_ID"'], WORKER);

@@ -97,6 +97,8 @@ describe('scoped tokens', { concurrency: true }, () => {
     const url = first.clientUrl;
     const early = await call(url, undefined, ['POST /v1/auth/tokens', SCOPE]);
     assert.equal((await call(url, early.token, 'GET /v1/kv?prefix=flags/')).code, undefined);
+    const starred = await call(url, undefined, ['POST /v1/auth/tokens', { prefixes: ['flags/*'] }]);
+    assert.match(starred.detail, /without a star/);
     // The same hash at the same auth revision leaves only the epoch to tell the two stores apart.
     const hashedPassword = await bcryptHasher(4).hash('pw');
     const setUp = async () => {

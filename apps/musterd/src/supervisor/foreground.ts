@@ -15,7 +15,8 @@ export const say = (text: string) => void process.stderr.write(`musterd: ${text}
 
 /** Resolves with the program's ending once the service is gone, and the agent is closed. A stop that has cut a connection is no success. */
 export async function awaitEnding(loop: MainLoop, service: LoneService, agent: Agent): Promise<Ending> {
-  await loop.waitUntil(() => service.hasEnded);
+  await loop.waitUntil(() => service.hasEnded || service.isOverdue);
+  if (service.isOverdue) say(`${service.spec.name} has not run, because it has got no usable values in time`);
   service.stop({ cause: 'command' });
   await loop.waitUntil(() => service.isGone);
   const isWhole = (await agent.close()) && !service.instances.some(({ wasCut }) => wasCut);

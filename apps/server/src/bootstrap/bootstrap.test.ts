@@ -132,8 +132,8 @@ describe('joining', () => {
   });
   const cluster = {
     clusterId: 0x3889a8b35f4d15bcn,
-    versionMin: 1,
-    versionMax: 1,
+    versionMin: 2,
+    versionMax: 2,
     serverVersion: '0.1.0',
     members: [member(0x1an, 21421, 'n1'), member(0x2bn, 21422, 'n2'), member(0x3cn, 21423, '')],
     removed: [],

@@ -10,7 +10,7 @@ import {
   readLane,
   type ServicePool,
 } from '@muster/calls';
-import { DEFAULT_NAMESPACE, isPrefixPattern } from '@muster/contract';
+import { DEFAULT_NAMESPACE } from '@muster/contract';
 import type { Dispatcher } from 'undici';
 import type { InternalClient } from '../client.ts';
 import { MusterError } from '../core/errors.ts';
@@ -124,7 +124,7 @@ export class CallsByName {
   }
 
   async discover(name: string, how?: DiscoverOptions): Promise<ServiceView> {
-    const { view, pool, retaining } = await this.#views.open(name, { calls: !isPrefixPattern(name), ...how });
+    const { view, pool, retaining } = await this.#views.open(name, how);
     return {
       namespace: this.namespace,
       get instances() {

@@ -10,6 +10,8 @@ import { haveStopped, ReplicaSet } from './replica-set.ts';
 /** Runs the one replica of `musterd run` or `musterd exec`. Only a change of its `configs` replaces the instance. */
 export class LoneService {
   readonly spec: ServiceSpec;
+  readonly #loop: MainLoop;
+  readonly #createdAtMs: number;
   readonly #replicas: ReplicaSet;
   readonly #changes: Changes;
   readonly #first: Replica;
@@ -19,6 +21,8 @@ export class LoneService {
   /** Lists the instance as `starting`. The registry must have prepared `spec`, which has one replica. */
   constructor(loop: MainLoop, host: Host, spec: ServiceSpec) {
     this.spec = spec;
+    this.#loop = loop;
+    this.#createdAtMs = loop.nowMs;
     // The exit status tells how the program has ended.
     this.#replicas = new ReplicaSet(loop, host, () => {});
     this.#changes = new Changes(loop, host, this.#replicas, () => false);
@@ -40,6 +44,13 @@ export class LoneService {
   get hasEnded(): boolean {
     const isOver = ({ instance, isActive }: Replica) => instance.hasEnded && !isActive;
     return this.#replicas.all.every(isOver) && !this.#changes.isAnyChanging;
+  }
+
+  /** Whether a job has waited for its values for its whole start period. It must fail then, or its timer would never start another run. */
+  get isOverdue(): boolean {
+    const { spec } = this;
+    if (spec.kind !== 'job' || !this.#first.isHeld) return false;
+    return this.#loop.hasReached(this.#createdAtMs + this.instance.startTime.findTimeoutMs(spec));
   }
 
   /** Whether a stop has ended, with the removal from the registry. */

@@ -27,11 +27,14 @@ export class Choice {
 
   /** Lists what a program may start with, the best first. While `retreats`, newer values wait for a change of their own, which has a turn and a proof. */
   listStarts(retreats: boolean): ConfigValues[] {
-    const { working, started = [], hasFallback } = this.#history;
+    const { spec, working, started = [], hasFallback } = this.#history;
+    const latest = this.#entries.map(({ promoted }, index) => promoted ?? working[index] ?? NO_VALUE);
+    // A job's success would hide that it has run with outdated values.
+    if (spec.kind === 'job') return [latest].filter(isComplete);
+
     const starts = [...(retreats && hasFallback ? [] : [this.findNewest()]), this.#findFallback(), started];
 
     // The cause of a refusal may lie outside the values, and may pass.
-    const latest = this.#entries.map(({ promoted }, index) => promoted ?? working[index] ?? NO_VALUE);
     if (latest.every((value) => this.findFailure(value)?.state !== 'failed')) starts.push(latest);
     return starts.filter((values) => values.length > 0 && isComplete(values));
   }

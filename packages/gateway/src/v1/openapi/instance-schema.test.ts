@@ -78,6 +78,7 @@ test('lists and watches have every filter of the schema, with the same bounds', 
     filtering.map(({ path, filters }) => [path, FILTER_PARAMETERS.length - filters.length]),
     [
       ['/v1/services/{name}/instances', 0],
+      ['/v1/instances', 0],
       ['/v1/services/{name}/pick', ['status', 'health'].length],
       ['/v1/sd/prometheus', 0],
       ['/v1/watch', 0],

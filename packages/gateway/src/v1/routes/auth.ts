@@ -2,6 +2,7 @@ import { listLayers } from '@muster/configs';
 import {
   type CurrentUser,
   type IssuerList,
+  isPrefixPattern,
   KvError,
   type LoginResult,
   NO_PASSWORD_LOGIN,
@@ -31,6 +32,8 @@ export async function login(context: V1Context, request: V1Request<'login'>): Pr
 }
 
 const NO_TOKEN = 'send the token that is to be ended as `Authorization: Bearer TOKEN`';
+/** A backend may build a prefix from its visitor's text, so a star must not widen it. */
+const NO_STAR = 'prefixes: expected the beginnings of keys without a star at the end, such as app/';
 const NO_LOGOUTS =
   'the cluster behind this gateway cannot end a token, because it is etcd or an earlier Muster: the token stays valid until it expires, or until its user gets a new password';
 
@@ -55,6 +58,8 @@ export async function logout(
 export async function createToken(context: V1Context, request: V1Request<'createToken'>): Promise<Reply> {
   const asked = await request.json(Math.min(ANONYMOUS_BYTES, context.limits.bodyBytes));
   const { services = [], configs = [], prefixes = [], ttl = TOKEN_LIMITS.ttlDefaultSeconds } = asked;
+  if (prefixes.some(isPrefixPattern)) throw new KvError('INVALID_ARGUMENT', { detail: NO_STAR });
+
   const ofServices = services.map((name) => context.registry.getPrefix(request.ns, name));
   const layers = listLayers({ names: configs, ns: request.ns, lane: request.query.lane });
   const keys = layers.map(({ name, ns, lane }) => toConfigLayerKey(name, toLaneNamespace(ns, lane)));

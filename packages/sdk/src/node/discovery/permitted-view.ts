@@ -1,4 +1,4 @@
-/** A caller drops its instances when the registry takes the permission to look them up away. */
+/** A view drops its instances when the registry takes the permission to look them up away. */
 import type { MusterError } from '../../core/errors.ts';
 import { Listeners, type Off } from '../../core/events.ts';
 import type { Diff, Instance, InternalView, Stale } from '../../services/service-view.ts';

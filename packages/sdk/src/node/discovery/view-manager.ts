@@ -80,18 +80,17 @@ export class ViewManager {
     this.#discoverLive = discover;
 
     const isWithdrawn = createWithdrawalTest(options.connection);
-    const permitted: Discover = async (name, how) => {
-      const live = await discover(name, how);
-      return how.calls ? new PermittedView(live, isWithdrawn) : live;
-    };
+    const permitted: Discover = async (name, how) =>
+      new PermittedView(await discover(name, how), isWithdrawn);
     this.#discover = cache
       ? withCache(permitted, cache, restClient.endpoints, isWithdrawn, logger)
       : permitted;
   }
 
   /** Resolves when the instances are known. Closing the pool closes the view. */
-  async open(name: string, how: DiscoverOptions) {
-    validate(() => checkValues({ ...INSTANCE_FILTERS, ...PATTERN_FIELDS }, { ...how, name }));
+  async open(name: string, given?: DiscoverOptions) {
+    validate(() => checkValues({ ...INSTANCE_FILTERS, ...PATTERN_FIELDS }, { ...given, name: name ?? '' }));
+    const how = { calls: !isPrefixPattern(name), ...given };
     const view = await this.#discover(name, how);
     const { signal: _, calls: isCalled, ...filter } = how;
     const saved = await this.#options.cache?.load(name, filter);
