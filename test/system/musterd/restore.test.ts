@@ -131,9 +131,8 @@ test('two of three members are lost after a user was removed', async (t) => {
       refuseNewerFiles({ ...info, revision: info.revision - 1 }, files, scratch),
       /newer data/,
     );
-    await assert.rejects(
-      refuseNewerFiles((await prepare('old.db')).info, files, scratch),
-      /newer users or roles/,
-    );
+    // The events about a change of users raise the revision too, unless the store is full.
+    const old = { ...(await prepare('old.db')).info, revision: info.revision };
+    await assert.rejects(refuseNewerFiles(old, files, scratch), /newer users or roles/);
   });
 });
