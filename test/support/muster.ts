@@ -66,7 +66,7 @@ export async function startMuster(
       dataDir: join(dir, name),
       initialCluster,
       flags: [...(options.flags ?? []), ...(options.listFlags?.(i) ?? [])],
-      env: { MUSTER_SECRETS_KEY_FILE: getSecretsKeyFile(), ...options.env },
+      env: options.env ?? {},
       under: options.under ?? [],
       server: options.server ?? SERVER,
     }),
@@ -146,7 +146,7 @@ export function makeMember(config: {
     start: async () => {
       const started = spawn(program as string, args, {
         stdio: ['ignore', 'ignore', 'pipe'],
-        env: { ...process.env, ...config.env },
+        env: { ...process.env, MUSTER_SECRETS_KEY_FILE: getSecretsKeyFile(), ...config.env },
       });
       child = started;
       started.once(
