@@ -176,7 +176,7 @@ describe('xDS', { concurrency: 3 }, () => {
     assert.equal(await metricOf(world.cluster.members[1]?.clientUrl as string, 'muster_xds_nacks_total'), 0);
   });
 
-  test('a drain waits for the ACK of a client on any member', { skip }, async () => {
+  stressTest('a drain waits for the ACK of a client on any member', { skip }, async () => {
     await using world = await startWorld();
     const [a, b, c] = [await world.add('a'), await world.add('b'), await world.add('c')];
     await using callers = await startCallers(urlOf(world.ports[1]), { libraries: ['grpc-go', 'grpcio'] });

@@ -6,6 +6,7 @@ import { orElse } from '@muster/base';
 import { logIn } from '../../suites/conformance/scoped-tokens/suite.ts';
 import { createCommands } from '../../support/config-commands.ts';
 import { skipWithout } from '../../support/debian.ts';
+import { sampleCases } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import {
   type Edge,
@@ -250,7 +251,7 @@ async function searchForSecret(example: LiveSettings): Promise<void> {
 }
 
 describe('nginx and gunicorn', { skip: !GUNICORN || skipWithout('nginx'), concurrency: true }, () => {
-  for (const runner of ['up', 'run'] as const)
+  for (const runner of sampleCases(['run', 'up'] as const))
     describe(runner === 'up' ? 'under up' : 'under run, with logins', { concurrency: 1 }, () => {
       let example: LiveSettings;
       before(async () => {

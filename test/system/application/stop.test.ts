@@ -9,7 +9,7 @@ import { Child } from '../../support/child.ts';
 import { skipWithout } from '../../support/debian.ts';
 import { startMuster } from '../../support/muster.ts';
 import { awaitOutput } from '../../support/musterd-proxy.ts';
-import { stressTimeLimit } from '../../support/stress.ts';
+import { sampleCases, stressTimeLimit } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 
 const calling = (service: string, HOW = '') => ({ environment: { CALLS: `\${${service}.url}`, HOW } });
@@ -116,7 +116,7 @@ const readMegabytes = (pid: number) =>
 describe('300 MB of output', () => {
   /** `script` gives the command a terminal, which stops reading when nobody reads `script` itself. */
   const READERS = { 'a pipe': 'exec sh -c "$0"', 'a terminal': 'exec script -qec "$0" /dev/null' };
-  for (const [reader, script] of Object.entries(READERS))
+  for (const [reader, script] of sampleCases(Object.entries(READERS)))
     test(`holds up no call and fills no memory while ${reader} does not read`, async () => {
       using project = await Project.create({ SHELL: '/bin/sh', NO_COLOR: '', FORCE_COLOR: '' });
       project.write({ front: calling('cart'), cart: {}, noisy: {} });

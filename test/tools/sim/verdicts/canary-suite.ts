@@ -58,10 +58,6 @@ export function testRollouts(count: number): void {
     assert.ok(areSmallest && missed.length <= count / 400, JSON.stringify(missed, null, 2));
   });
 
-  test('a flawed repair is promoted over a crash loop, and over failures that begin with a slow second', () => {
-    for (const seed of [1171, 1858]) assert.equal(simulateRollout(drawRepair(seed), seed).state, 'promoted');
-  });
-
   test('no repair of a broken version is rolled back', (t) => {
     const runs = Array.from({ length: count }, (_, i) => simulateRollout(drawRepair(i + 1), i + 1));
     t.diagnostic(`the median repair took ${findMedian(runs.map(({ seconds }) => seconds))} s`);
@@ -121,5 +117,12 @@ export function testVisitors(seeds: readonly number[]): void {
       runs.filter(({ state, calls }) => state === 'promoted' && calls >= CALLS_MIN),
       [],
     );
+  });
+}
+
+/** These worlds have many calls, and take a minute. */
+export function testFlawedRepairs(): void {
+  test('a flawed repair is promoted over a crash loop, and over failures that begin with a slow second', () => {
+    for (const seed of [1171, 1858]) assert.equal(simulateRollout(drawRepair(seed), seed).state, 'promoted');
   });
 }

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { NAMES } from '../../../apps/dev/src/release/published.ts';
+import { envOf, installExample } from '../../interop/stacks/stack.ts';
 import { stressTest } from '../../support/stress.ts';
-import { envOf, installExample } from './stack.ts';
 import { IN_JEST, MSW, NOCK, UNDER_MOCKS } from './tests-suites.ts';
 
 /** Maps a binding, as `import` writes it, to its module. */

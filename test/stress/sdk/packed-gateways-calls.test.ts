@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import { test } from 'node:test';
 import { connect } from '@muster/sdk';
+import { describeOnPackedGateways, skip, startPackedGateways } from '../../interop/sdk/packed-gateways.ts';
 import { callsFailingSuite } from '../../suites/sdk/calls-failing-suite.ts';
 import { callsSuite } from '../../suites/sdk/calls-suite.ts';
 import { assertAllSeen } from '../../suites/sdk/cluster.ts';
 import { grpcNamesSuite } from '../../suites/sdk/grpc-names-suite.ts';
 import { IS_STRESS } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
-import { describeOnPackedGateways, skip, startPackedGateways } from './packed-gateways.ts';
 
 test('no call fails while instances come and drain, and one gateway and the leader are killed', {
   skip,

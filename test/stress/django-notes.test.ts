@@ -10,6 +10,7 @@ import { after, before, describe, it, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { envOf } from '../interop/stacks/stack.ts';
 import { Project } from '../support/application.ts';
 import { temporaryDirectory } from '../support/at-exit.ts';
 import type { Child } from '../support/child.ts';
@@ -20,7 +21,6 @@ import { runInClone } from '../support/packed.ts';
 import { portsInARow } from '../support/ports.ts';
 import { findDjangoPrograms } from '../support/python.ts';
 import { until } from '../support/until.ts';
-import { envOf } from './stacks/stack.ts';
 
 const FOLDER = 'apps/examples/django-notes';
 const EXAMPLE = fileURLToPath(new URL(`../../${FOLDER}`, import.meta.url));
