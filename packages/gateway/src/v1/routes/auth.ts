@@ -58,7 +58,7 @@ export async function logout(
 export async function createToken(context: V1Context, request: V1Request<'createToken'>): Promise<Reply> {
   const asked = await request.json(Math.min(ANONYMOUS_BYTES, context.limits.bodyBytes));
   const { services = [], configs = [], prefixes = [], ttl = TOKEN_LIMITS.ttlDefaultSeconds } = asked;
-  if (prefixes.some(isPrefixPattern)) throw new KvError('INVALID_ARGUMENT', { detail: NO_STAR });
+  if (prefixes.some(isPrefixPattern)) throw new KvError('BAD_REQUEST', { detail: NO_STAR });
 
   const ofServices = services.map((name) => context.registry.getPrefix(request.ns, name));
   const layers = listLayers({ names: configs, ns: request.ns, lane: request.query.lane });
