@@ -66,7 +66,10 @@ export async function startMuster(
       dataDir: join(dir, name),
       initialCluster,
       flags: [...(options.flags ?? []), ...(options.listFlags?.(i) ?? [])],
-      env: options.env ?? {},
+      // A test may change its variables between two starts.
+      get env() {
+        return { MUSTER_SECRETS_KEY_FILE: getSecretsKeyFile(), ...options.env };
+      },
       under: options.under ?? [],
       server: options.server ?? SERVER,
     }),
@@ -146,7 +149,7 @@ export function makeMember(config: {
     start: async () => {
       const started = spawn(program as string, args, {
         stdio: ['ignore', 'ignore', 'pipe'],
-        env: { ...process.env, MUSTER_SECRETS_KEY_FILE: getSecretsKeyFile(), ...config.env },
+        env: { ...process.env, ...config.env },
       });
       child = started;
       started.once(
