@@ -7,6 +7,7 @@ import { basename, delimiter, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, before, describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { envOf } from '../interop/stacks/stack.ts';
 import { COMMAND, Project } from '../support/application.ts';
 import { temporaryDirectory } from '../support/at-exit.ts';
 import { Child } from '../support/child.ts';
@@ -18,7 +19,6 @@ import { pythonProgram } from '../support/python.ts';
 import { readEvents } from '../support/reports.ts';
 import { sampleCases } from '../support/stress.ts';
 import { until } from '../support/until.ts';
-import { envOf } from './stacks/stack.ts';
 
 const FOLDER = 'apps/examples/polyglot-shop';
 const SHOP = fileURLToPath(new URL(`../../${FOLDER}`, import.meta.url));

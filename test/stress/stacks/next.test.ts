@@ -11,12 +11,12 @@ import { text } from 'node:stream/consumers';
 import { after, type TestContext, test } from 'node:test';
 import type { ObserverList } from '@muster/contract';
 import { connect } from '@muster/sdk';
+import { envOf, installExample, rollingRestart, spawnInstance } from '../../interop/stacks/stack.ts';
 import { Child } from '../../support/child.ts';
 import { startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
-import { envOf, installExample, rollingRestart, spawnInstance } from './stack.ts';
 
 const KEYS = Array.from({ length: 20 }, (_, i) => `customer-${i}`);
 

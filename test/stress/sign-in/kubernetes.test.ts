@@ -7,6 +7,7 @@ import { after, before, describe, test } from 'node:test';
 import { type Client, connect } from '@muster/sdk';
 import { configs, listEvents, send } from '@muster/sdk/admin';
 import { z } from 'zod';
+import { applyAsRoot, ROOT, startMusterd } from '../../interop/sign-in/support.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { condaProgram } from '../../support/conda.ts';
 import { debianProgram } from '../../support/debian.ts';
@@ -15,7 +16,6 @@ import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { awaitOutput, listen } from '../../support/musterd-proxy.ts';
 import { until } from '../../support/until.ts';
 import { addUsers } from '../../support/users.ts';
-import { applyAsRoot, ROOT, startMusterd } from './support.ts';
 
 const [PROGRAM, FAKETIME] = [condaProgram('kube-apiserver'), debianProgram('libfaketime')];
 const SERVER = "http.createServer((_, out) => out.end('served')).listen(process.env.PORT)";
