@@ -6,12 +6,12 @@ import { HEALTHCHECK_MEMBERS } from '../apps/musterd/src/definition/healthcheck.
 import { ENV_FILE_MEMBERS } from '../apps/musterd/src/definition/variables.ts';
 import { ORIGIN_FIELDS } from '../apps/musterd/src/proxy/options.ts';
 import { CHECK_MEMBERS } from '../packages/contract/src/gen/names.ts';
-import type { Field, Fields } from '../packages/services/src/instance/instance-schema.ts';
+import type { Fields, InstanceField } from '../packages/services/src/instance/instance-schema.ts';
 
 const SCALAR = ['string', 'number', 'boolean'];
 const LIST = { type: ['array', 'string'], items: { type: SCALAR } };
 /** Any value may be a text with a variable. */
-const SHAPES: Record<Field['type'], object> = {
+const SHAPES: Record<InstanceField['type'], object> = {
   text: { type: SCALAR },
   number: { type: ['number', 'string'] },
   boolean: { type: ['boolean', 'string'] },

@@ -1,8 +1,8 @@
 /** Writes the fields and filters of `instance-schema.ts` into the reference. */
 import { formatVariable, REGISTRATION_FIELDS } from '../packages/services/src/instance/instance-flags.ts';
-import { type Field, INSTANCE_FILTERS } from '../packages/services/src/instance/instance-schema.ts';
+import { INSTANCE_FILTERS, type InstanceField } from '../packages/services/src/instance/instance-schema.ts';
 
-function formatRow([name, field]: [string, Field], ...variable: string[]): string {
+function formatRow([name, field]: [string, InstanceField], ...variable: string[]): string {
   const names = [name, `--${field.flag ?? name}`, ...variable].map((one) => `\`${one}\``);
   return `| ${[...names, field.help, field.expected].join(' | ')} |\n`;
 }

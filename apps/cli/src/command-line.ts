@@ -1,6 +1,6 @@
-/** The other commands of `musterd` share the type of a command, the parser, the help, the types of flags and `Failure` with `ctl`. */
+/** The other commands of `musterd` share the type of a command, the parser, the help, the types of flags and `CommandFailure` with `ctl`. */
 export { LOOKUP_FLAGS, START_FLAGS } from './commands/service/flags.ts';
-export type { Duration } from './flags/duration.ts';
+export type { GoDuration } from './flags/duration.ts';
 export { createFieldFlags, readFieldFlags } from './flags/field-flags.ts';
 export {
   bool,
@@ -16,12 +16,12 @@ export { LANE_FIELD, resolveLane } from './flags/lane.ts';
 export { describeCommand } from './parser/help.ts';
 export { describeUnknownCommand, parseLine } from './parser/parse.ts';
 export {
-  type Command,
+  type CliCommand,
+  type CommandGroup,
   type Definition,
-  type Group,
   groupCommands,
   type Invocation,
   isGroup,
 } from './parser/tree.ts';
-export { Exit, Failure } from './process/failure.ts';
+export { CommandFailure, Exit } from './process/failure.ts';
 export { readInputFile } from './process/input-file.ts';

@@ -5,11 +5,11 @@ import type { ConnectSpec, EtcdClient, FindLogin } from './client/connect.ts';
 import { rootCommand } from './commands/root.ts';
 import type { Flags } from './flags/flag.ts';
 import { FORMATS, GLOBAL_FLAGS, type Globals, withEnvironment } from './flags/globals.ts';
-import type { Call, Group, Verb } from './parser/command.ts';
+import type { Verb, VerbCall, VerbGroup } from './parser/command.ts';
 import { parseLine } from './parser/parse.ts';
 import { isGroup } from './parser/tree.ts';
 import { checkedFormat, printerFor } from './print/printer.ts';
-import { badArgs, Exit, errorText, Failure, isRefusedLogin } from './process/failure.ts';
+import { badArgs, CommandFailure, Exit, errorText, isRefusedLogin } from './process/failure.ts';
 import type { Io } from './process/io.ts';
 
 const WITHOUT_TABLE = FORMATS.filter((format) => format !== 'table');
@@ -74,7 +74,7 @@ export async function run(options: RunOptions): Promise<number> {
       ...(guard && { refusal: guard.refusal }),
       ...(credentials && { credentials }),
     });
-    const call: Call = {
+    const call: VerbCall = {
       flags: parsed.values,
       args: parsed.args,
       dashAt: parsed.dashAt,
@@ -126,16 +126,16 @@ function findErrorExit(name: string | undefined, error: unknown): number | undef
 const listFormats = (verb: Verb) => verb.formats ?? WITHOUT_TABLE;
 
 /** Returns the global flags, with --write-out limited to the command's formats. */
-function listGlobalFlags(command: Verb | Group): Flags {
+function listGlobalFlags(command: Verb | VerbGroup): Flags {
   if (isGroup(command)) return GLOBAL_FLAGS;
   return { ...GLOBAL_FLAGS, 'write-out': { ...GLOBAL_FLAGS['write-out'], choices: listFormats(command) } };
 }
 
 function report(error: unknown, io: Io, signal: AbortSignal): number {
-  if (signal.aborted && !(error instanceof Failure)) return Exit.SUCCESS;
+  if (signal.aborted && !(error instanceof CommandFailure)) return Exit.SUCCESS;
   const text = errorText(error);
   if (text !== '') io.err(`Error: ${text}\n`);
-  if (error instanceof Failure) return error.exitCode;
+  if (error instanceof CommandFailure) return error.exitCode;
   if (!(error instanceof KvError) && io.env.MUSTERCTL_DEBUG_STACK) io.err(`${(error as Error).stack}\n`);
   return isRefusedLogin(error) ? Exit.BAD_CONNECTION : Exit.ERROR;
 }

@@ -12,12 +12,12 @@ import { openKeyFile } from '@muster/daemon/secrets-key-file';
 import { MUSTER_COMMIT, MUSTER_VERSION } from '@muster/daemon/version';
 import { actAs, Identities, Metrics, withScopedRecipes } from '@muster/gateway';
 import { ClientPort, TlsIdentity } from '@muster/http-server';
-import { type CallOptions, type ConcurrencyApi, createConcurrency, type EtcdApi } from '@muster/kv';
+import { type ConcurrencyApi, createConcurrency, type EtcdApi, type EtcdCallOptions } from '@muster/kv';
 import { EtcdAccounts } from './etcd-accounts.ts';
 import { EtcdIssuers } from './etcd-issuers.ts';
-import { type FlagValues, wantsTls } from './flags.ts';
+import { type GatewayFlagValues, wantsTls } from './flags.ts';
 import { buildRemoteStore } from './remote-store.ts';
-import { countsFor, Upstream } from './upstream.ts';
+import { countsFor, UpstreamEtcd } from './upstream.ts';
 
 /** The time for clients to connect elsewhere. Each client adds a millisecond, so that they do not all come at once. */
 const DRAIN_MIN_MS = 500;
@@ -34,13 +34,13 @@ const NO_REVOCATIONS =
   'this gateway admits certificates (--trusted-ca-file), but the cluster does not tell it which keys are revoked: give it a valid login with --token-cert or --token-user, which needs the role root in front of etcd, or a list of its own with --client-crl-file';
 
 /** Starts serving whether or not the cluster is reachable yet. If it throws, the caller must end the process. */
-export async function startGateway(values: FlagValues, log: Logger) {
+export async function startGateway(values: GatewayFlagValues, log: Logger) {
   const urls = values['listen-urls'];
   const limits = readClientLimits(values, { bodyBytes: 2 * values['max-request-bytes'] });
   logLoweredLimits(log, limits, countsFor);
   const runtime = createRuntime(readClientPolicy(values, urls), log, new Metrics({ member: false }));
   const { clock, metrics, budget } = runtime;
-  const upstream = new Upstream(values, clock, log);
+  const upstream = new UpstreamEtcd(values, clock, log);
   await upstream.poll();
   const { store, ownApi, issuers, accounts, identities } = createApis(upstream, runtime);
   const tls = loadIdentity(values, log);
@@ -110,7 +110,7 @@ type Assembly = Awaited<ReturnType<typeof assembleServer>>;
 const openGatewayKeyFile = ({ policy, clock, log }: Runtime, address: string) =>
   openKeyFile({ server: `the gateway at ${address}`, path: policy.secretsKeyFile }, clock, log);
 
-function openPeerPort(values: FlagValues, getAssembly: () => Assembly) {
+function openPeerPort(values: GatewayFlagValues, getAssembly: () => Assembly) {
   return openGatewayPort(
     findPeerAddress(values),
     values['advertise-peer-address'],
@@ -122,14 +122,14 @@ function openPeerPort(values: FlagValues, getAssembly: () => Assembly) {
 }
 
 /** Others reach a gateway where its clients do. One that serves a Unix socket has only neighbours on its host. */
-function findPeerAddress(values: FlagValues): string {
+function findPeerAddress(values: GatewayFlagValues): string {
   const hosts = values['listen-urls'].filter((url) => /^http/.test(url)).map((url) => new URL(url).hostname);
   return (
     values['listen-peer-address'] ?? `${hosts.find((host) => !isLoopback(host)) ?? hosts[0] ?? '127.0.0.1'}:0`
   );
 }
 
-function createApis(upstream: Upstream, { clock, log, policy }: Runtime) {
+function createApis(upstream: UpstreamEtcd, { clock, log, policy }: Runtime) {
   const { store, clients, own } = buildRemoteStore(upstream, clock);
   const issuers = new EtcdIssuers(own, clients, upstream.user, policy.tokenSecret, clock);
   const accounts = new EtcdAccounts(issuers, clock, () => upstream.isMuster);
@@ -140,7 +140,7 @@ function createApis(upstream: Upstream, { clock, log, policy }: Runtime) {
 /** Returns the cluster's locks and elections, and those built on `api` for the logins that the cluster does not know. */
 function createLocks(
   api: EtcdApi,
-  { remote }: Upstream,
+  { remote }: UpstreamEtcd,
   identities: Identities,
   { clock }: Runtime,
 ): ConcurrencyApi {
@@ -151,11 +151,11 @@ function createLocks(
 }
 
 /** Calling in a certificate's name takes root, which the gateway has only if it was given a user for its own work. */
-const takesCertificates = (values: FlagValues): boolean =>
+const takesCertificates = (values: GatewayFlagValues): boolean =>
   values['client-cert-auth'] && (values['token-user'] || values['token-cert']) !== '';
 
 /** Handshakes cannot wait to learn whether a key is revoked, nor adapters whether a certificate names a user. */
-async function loadUsers(values: FlagValues, accounts: EtcdAccounts, log: Logger): Promise<void> {
+async function loadUsers(values: GatewayFlagValues, accounts: EtcdAccounts, log: Logger): Promise<void> {
   if (values['trusted-ca-file'] === '') return;
   await accounts.refresh().catch(async ({ code, detail }) => {
     if (code !== 'NOT_CAPABLE') return;
@@ -165,7 +165,7 @@ async function loadUsers(values: FlagValues, accounts: EtcdAccounts, log: Logger
 }
 
 /** Ends a gateway that would go on admitting a revoked certificate. A cluster that is only away is no reason for that. */
-async function requireRevokedKeys(values: FlagValues, accounts: EtcdAccounts): Promise<void> {
+async function requireRevokedKeys(values: GatewayFlagValues, accounts: EtcdAccounts): Promise<void> {
   if (values['trusted-ca-file'] === '') return;
 
   try {
@@ -177,11 +177,11 @@ async function requireRevokedKeys(values: FlagValues, accounts: EtcdAccounts): P
 }
 
 /** Returns the options for a call that passes none of the layers. */
-async function toStoreCall(identities: Identities, call: CallOptions): Promise<CallOptions> {
+async function toStoreCall(identities: Identities, call: EtcdCallOptions): Promise<EtcdCallOptions> {
   return identities.covers(call.token) ? (await actAs(identities, call)).call : call;
 }
 
-function loadIdentity(values: FlagValues, log: Logger): TlsIdentity | undefined {
+function loadIdentity(values: GatewayFlagValues, log: Logger): TlsIdentity | undefined {
   if (!wantsTls(values)) return undefined;
   const { 'cert-file': cert, 'key-file': key, 'trusted-ca-file': ca, 'client-crl-file': crl } = values;
   if (cert === '' || key === '') throw misused('https URLs require --cert-file and --key-file');

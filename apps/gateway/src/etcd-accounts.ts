@@ -17,7 +17,7 @@ import {
   unless,
 } from '@muster/contract';
 import type { Accounts } from '@muster/gateway';
-import type { CallOptions, KeyPermissions } from '@muster/kv';
+import type { EtcdCallOptions, KeyPermissions } from '@muster/kv';
 import { type EtcdIssuers, OWN, withSetupAdvice } from './etcd-issuers.ts';
 
 const POLL_MS = 1000;
@@ -107,7 +107,7 @@ export class EtcdAccounts implements Accounts {
   }
 
   /** A certificate that names no user counts for nothing, so its client is served as one without a login. */
-  actAs(user: string, options: CallOptions): CallOptions | Promise<CallOptions> {
+  actAs(user: string, options: EtcdCallOptions): EtcdCallOptions | Promise<EtcdCallOptions> {
     const session = this.#sessions.get(user);
     const toCall = ({ token }: Session) => ({ ...options, ...(token ? { token } : { impersonate: user }) });
     if (session?.revision === this.#revision) return toCall(session);

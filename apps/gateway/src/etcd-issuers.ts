@@ -15,11 +15,11 @@ import {
   toIssuerRole,
   unless,
 } from '@muster/contract';
-import type { FoundIssuer, Issuer, Issuers } from '@muster/gateway';
+import type { FoundIssuer, Issuers, TokenIssuer } from '@muster/gateway';
 import {
   ALL_PERMISSIONS,
-  type CallOptions,
   type EtcdApi,
+  type EtcdCallOptions,
   GrantedPermissions,
   type KeyPermissions,
   type ResponseHeader,
@@ -27,7 +27,7 @@ import {
 
 /** etcd answers questions about users through its log, so calls share them, and there is a pause between two. */
 const PAUSE_MS = 20;
-export const OWN: CallOptions = { timeoutMs: 5000, requireLeader: 'lasting' };
+export const OWN: EtcdCallOptions = { timeoutMs: 5000, requireLeader: 'lasting' };
 const LOGINS_MAX = 16_384;
 
 const NEEDS_ROOT =
@@ -42,7 +42,7 @@ const NEEDS_LOGIN =
 type Users = {
   readonly revision: number;
   readonly names: ReadonlySet<string>;
-  readonly issuers: Map<string, Issuer | undefined>;
+  readonly issuers: Map<string, TokenIssuer | undefined>;
 };
 
 export class EtcdIssuers implements Issuers {
@@ -93,7 +93,7 @@ export class EtcdIssuers implements Issuers {
     this.#mayBeReplaced = true;
   }
 
-  readAs(_: string, options: CallOptions): CallOptions {
+  readAs(_: string, options: EtcdCallOptions): EtcdCallOptions {
     return options;
   }
 
@@ -125,7 +125,7 @@ export class EtcdIssuers implements Issuers {
     return this.#next.done;
   }
 
-  async identify(options: CallOptions): ReturnType<Issuers['identify']> {
+  async identify(options: EtcdCallOptions): ReturnType<Issuers['identify']> {
     const { token } = options;
     let name = token ? this.#logins.get(token) : this.#defaultUser;
     await this.refresh(name === undefined ? [] : [name]);
@@ -144,7 +144,7 @@ export class EtcdIssuers implements Issuers {
   }
 
   /** Names the user of a call for the log and the events. Rejects if etcd does not tell. */
-  async findName(options: CallOptions): Promise<string | undefined> {
+  async findName(options: EtcdCallOptions): Promise<string | undefined> {
     const { token } = options;
     if (!token) return this.#defaultUser;
     let name = this.#logins.get(token);
@@ -213,7 +213,7 @@ export class EtcdIssuers implements Issuers {
     await Promise.all(missing.map(async (name) => users.issuers.set(name, await this.#issuer(name))));
   }
 
-  async #issuer(name: string): Promise<Issuer | undefined> {
+  async #issuer(name: string): Promise<TokenIssuer | undefined> {
     const roles = await this.fetchRoles(name);
     const marks = roles.filter(isIssuerRole);
     if (this.#secret === undefined || marks.length === 0) return undefined;
@@ -243,7 +243,7 @@ export class EtcdIssuers implements Issuers {
   }
 
   /** etcd has no call that names a token's user. But it shows a user's roles to that user and to root alone. */
-  async #whose(names: Iterable<string>, options: CallOptions): Promise<string> {
+  async #whose(names: Iterable<string>, options: EtcdCallOptions): Promise<string> {
     const isRoot = (await permitted(this.#clients.userList(options))) !== undefined;
     const roots: string[] = [];
     for (const name of names) {

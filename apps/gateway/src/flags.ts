@@ -1,12 +1,12 @@
 /** One table of flags drives parsing, environment variables and `--help`. */
 import { ADAPTER_FLAGS, ADAPTER_URL_FLAGS, parseAddresses } from '@muster/daemon/adapters';
 import {
-  type Flag,
   flag,
   listFlags,
   misused,
   type ParsedFlags,
   parseValue,
+  type ServerFlag,
   scanArguments,
   toVariableName,
 } from '@muster/daemon/command-line';
@@ -133,21 +133,21 @@ export const FLAGS = {
   ...SHUTDOWN,
 };
 
-export type FlagValues = ParsedFlags<typeof FLAGS>;
+export type GatewayFlagValues = ParsedFlags<typeof FLAGS>;
 
-export type CommandLine =
+type GatewayCommandLine =
   | { readonly action: 'help' }
   | { readonly action: 'version' }
-  | { readonly action: 'run'; readonly values: FlagValues };
+  | { readonly action: 'run'; readonly values: GatewayFlagValues };
 
 const PREFIX = 'MUSTER_GATEWAY';
-const TABLE = new Map<string, Flag>(Object.entries(FLAGS));
+const TABLE = new Map<string, ServerFlag>(Object.entries(FLAGS));
 
 const takesValue = (name: string) => TABLE.has(name) && TABLE.get(name)?.parse !== parseBoolean;
 const seeHelp = (message: string) => misused(`${message}\nSee 'musterd gateway --help'.`);
 
 /** Flags override variables (`MUSTER_GATEWAY_LISTEN_URLS`), which override defaults. Throws `StartRefused`. */
-export function readCommandLine(args: readonly string[], env: NodeJS.ProcessEnv): CommandLine {
+export function readCommandLine(args: readonly string[], env: NodeJS.ProcessEnv): GatewayCommandLine {
   const given = new Map(scanArguments(args, takesValue, seeHelp));
   if (given.has('help')) return { action: 'help' };
   if (given.has('version')) return { action: 'version' };
@@ -164,19 +164,19 @@ export function readCommandLine(args: readonly string[], env: NodeJS.ProcessEnv)
         misused(`invalid value ${JSON.stringify(shown)} for ${source}: ${explanation}`),
     );
   }
-  refuseUnusedTlsFlags(values as FlagValues);
-  refuseUncheckedUrl(values as FlagValues);
-  return { action: 'run', values: values as FlagValues };
+  refuseUnusedTlsFlags(values as GatewayFlagValues);
+  refuseUncheckedUrl(values as GatewayFlagValues);
+  return { action: 'run', values: values as GatewayFlagValues };
 }
 
 /** Whether any listener has an https URL. */
-export const wantsTls = (values: FlagValues): boolean =>
+export const wantsTls = (values: GatewayFlagValues): boolean =>
   (['listen-urls', ...ADAPTER_URL_FLAGS] as const).some((name) =>
     values[name].some((url) => url.startsWith('https:')),
   );
 
 /** An operator who gives these flags expects TLS, so the gateway must not start without it. */
-function refuseUnusedTlsFlags(values: FlagValues): void {
+function refuseUnusedTlsFlags(values: GatewayFlagValues): void {
   if (wantsTls(values)) return;
   for (const name of Object.keys(TLS) as (keyof typeof TLS)[]) {
     if (values[name]) throw misused(`--${name} has no effect without an https URL in --listen-urls`);
@@ -184,7 +184,7 @@ function refuseUnusedTlsFlags(values: FlagValues): void {
 }
 
 /** A plain URL on loopback may stay beside one that requires certificates, because no other machine reaches it. */
-function refuseUncheckedUrl(values: FlagValues): void {
+function refuseUncheckedUrl(values: GatewayFlagValues): void {
   const exposed = findExposedUrl(values['listen-urls']);
   if (exposed === undefined || values['trusted-ca-file'] === '' || values['client-cert-optional']) return;
   throw misused(
@@ -202,7 +202,7 @@ export function helpText(): string {
 ${toVariableName(PREFIX, 'listen-urls')}. --version prints the version.`,
     ],
     examples: ['musterd gateway --endpoints 10.0.0.11:2379,10.0.0.12:2379'],
-    rows: listFlags<Flag>({
+    rows: listFlags<ServerFlag>({
       'Usual flags': USUAL,
       'Connecting to the members': UPSTREAM,
       'Serving with TLS': TLS,

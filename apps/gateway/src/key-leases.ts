@@ -5,15 +5,15 @@
 import { binaryString, compareBytes, EMPTY_BYTES, keyAfter } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type {
-  CallOptions,
   EtcdApi,
+  EtcdCallOptions,
+  EtcdTxnResult,
   KeyValue,
   RangeRequest,
   RangeResult,
   RequestOp,
   ResponseOp,
   TxnRequest,
-  TxnResult,
 } from '@muster/kv';
 
 const BY_VALUE = { sortTarget: 'value', sortOrder: 'ascend' } as const;
@@ -44,7 +44,7 @@ function dropValues<T extends RangeResult>(result: T): T {
 }
 
 /** Reads the keys, and then the leases in just their part of the range, so that no value travels. */
-async function readKeys(api: EtcdApi, request: RangeRequest, options: CallOptions | undefined) {
+async function readKeys(api: EtcdApi, request: RangeRequest, options: EtcdCallOptions | undefined) {
   if (!request.rangeEnd?.length) return api.range(askForLeases(request), options);
   const result = await api.range(request, options);
   if (result.kvs.length === 0) return result;
@@ -78,7 +78,7 @@ function askTxnForLeases(txn: TxnRequest): TxnRequest {
   return { ...txn, success: txn.success.map(ask), failure: txn.failure.map(ask) };
 }
 
-function dropTxnValues<T extends TxnResult>(txn: TxnRequest, result: T): T {
+function dropTxnValues<T extends EtcdTxnResult>(txn: TxnRequest, result: T): T {
   const ops = result.succeeded ? txn.success : txn.failure;
   const drop = (response: ResponseOp, at: number): ResponseOp => {
     const op = ops[at];

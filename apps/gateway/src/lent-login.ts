@@ -4,13 +4,13 @@ import { type Clock, waitAtMost } from '@muster/base';
 import { isRefusal, unless } from '@muster/contract';
 import { misused } from '@muster/daemon/command-line';
 import { failStart } from '@muster/daemon/lifecycle';
-import type { CallOptions, EtcdApi } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions } from '@muster/kv';
 
 const FRESH_MS = 1000;
 /** Once a check has passed, calls wait no longer for another, because some calls need no leader and the check does. */
 const WAIT_MS = 250;
 /** The check recognises its own calls by this object. */
-const PROBE: CallOptions = { timeoutMs: 3000 };
+const PROBE: EtcdCallOptions = { timeoutMs: 3000 };
 const REFUSAL =
   'the user of --user or --cert can write, and so could every client without a login: give that login as --token-user or --token-cert instead, or permit this with --allow-anonymous-admin';
 
@@ -29,7 +29,7 @@ export function createLentLoginCheck(getLogin: () => LentLogin, clock: Clock) {
   let hasPassed = false;
   let dueMs = 0;
   let verdict: Promise<unknown>;
-  return async (options: CallOptions | undefined): Promise<void> => {
+  return async (options: EtcdCallOptions | undefined): Promise<void> => {
     if (options === PROBE) return;
     if (clock.nowMs() >= dueMs) {
       dueMs = Number.POSITIVE_INFINITY;

@@ -3,7 +3,7 @@ import type { Clock } from '@muster/base';
 import { unless } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
 import { withKeyLeases } from './key-leases.ts';
-import type { Upstream } from './upstream.ts';
+import type { UpstreamEtcd } from './upstream.ts';
 import { withClusterLimits } from './upstream-limits.ts';
 
 type RemoteStore = {
@@ -15,7 +15,7 @@ type RemoteStore = {
   readonly own: EtcdApi;
 };
 
-export function buildRemoteStore(upstream: Upstream, clock: Clock): RemoteStore {
+export function buildRemoteStore(upstream: UpstreamEtcd, clock: Clock): RemoteStore {
   const { remote, tokenRemote } = upstream;
   const adapt = (api: EtcdApi) => withKeyLeases(withClusterLimits(api, clock), () => upstream.omitsLeases);
   const clients = adapt(remote.api);
@@ -24,7 +24,7 @@ export function buildRemoteStore(upstream: Upstream, clock: Clock): RemoteStore 
 }
 
 /** etcd 3.6.0 to 3.6.11 deny their status to valid logins but root's. Other releases tell it to them, and so does the gateway if `own` is root. */
-function withStatusForAll(api: EtcdApi, own: EtcdApi, upstream: Upstream): EtcdApi {
+function withStatusForAll(api: EtcdApi, own: EtcdApi, upstream: UpstreamEtcd): EtcdApi {
   if (own === api) return api;
   const status: EtcdApi['status'] = async (options = {}) => {
     if (upstream.isMuster) return api.status(options);

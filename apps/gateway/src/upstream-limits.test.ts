@@ -5,7 +5,7 @@ import { utf8 } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
 import { METHODS, type Method } from '@muster/etcd';
-import type { CallOptions, EtcdApi } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions } from '@muster/kv';
 import { collectionWorkOf, HASHED_CHARS_MAX } from '../../../test/support/collection-work.ts';
 import { memberLimits, withClusterLimits } from './upstream-limits.ts';
 
@@ -139,7 +139,7 @@ test('a transaction of many keys counts as a range', () => {
 
 test('invented tokens give an address only so many ranges, and its other connections get their turn', async () => {
   const underWay: { token: string | undefined; end: () => void }[] = [];
-  const call = (_: unknown, { token }: CallOptions) =>
+  const call = (_: unknown, { token }: EtcdCallOptions) =>
     new Promise<void>((end) => underWay.push({ token, end }));
   const api = withClusterLimits({ range: call } as unknown as EtcdApi, new ManualClock());
   const range = { key: utf8('a'), rangeEnd: utf8('b') };
@@ -271,7 +271,7 @@ test('a short timeout does not let an address send more guesses at a name', asyn
 test('a renewal whose client gave up keeps its turn until the member has answered', async () => {
   const clock = new ManualClock();
   const underWay: (() => void)[] = [];
-  const leaseKeepAlive = (_: unknown, { timeoutMs = 0 }: CallOptions) =>
+  const leaseKeepAlive = (_: unknown, { timeoutMs = 0 }: EtcdCallOptions) =>
     new Promise<void>((resolve, reject) => {
       underWay.push(resolve);
       clock.schedule(timeoutMs, () => reject(new KvError('DEADLINE')));

@@ -4,10 +4,10 @@ import { addRecent, binaryString, type Clock, sleep } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { METHODS, type Method } from '@muster/etcd';
 import {
-  type CallOptions,
   type Command,
   type DeleteRangeRequest,
   type EtcdApi,
+  type EtcdCallOptions,
   type PutRequest,
   type RangeRequest,
   type RangeResult,
@@ -33,8 +33,8 @@ const ABANDONED: ReadonlySet<string> = new Set(['CANCELED', 'DEADLINE', 'TIMEOUT
 const KNOWN_MAX = 4096;
 const KNOWN_NAME_CHARS_MAX = 256;
 
-type Waiting = { readonly [Name in 'caller' | 'timeoutMs']?: CallOptions[Name] | undefined };
-type Call<T, O = CallOptions> = (options: O) => Promise<T>;
+type Waiting = { readonly [Name in 'caller' | 'timeoutMs']?: EtcdCallOptions[Name] | undefined };
+type Call<T, O = EtcdCallOptions> = (options: O) => Promise<T>;
 
 const timeoutError = () => new KvError('DEADLINE');
 
@@ -65,9 +65,9 @@ function limitedByKind(limit: Limit, clock: Clock) {
 export function withClusterLimits(api: EtcdApi, clock: Clock): EtcdApi {
   const ofToken = limited(LIMITS.upstreamTokenRanges, clock);
   const ofAddress = limited(LIMITS.upstreamRanges, clock);
-  const asRange = <T>(options: CallOptions, call: Call<T>): Promise<T> =>
+  const asRange = <T>(options: EtcdCallOptions, call: Call<T>): Promise<T> =>
     ofToken(options, (left) => ofAddress(left, call), options.token ?? options.impersonate ?? '');
-  const read = <T>(values: number, options: CallOptions, call: Call<T>): Promise<T> =>
+  const read = <T>(values: number, options: EtcdCallOptions, call: Call<T>): Promise<T> =>
     values > NARROW_VALUES_MAX ? asRange(options, call) : call(options);
   return {
     ...api,
@@ -199,7 +199,7 @@ function limitedRenewals(api: EtcdApi, clock: Clock): EtcdApi['leaseKeepAlive'] 
   return (request, options = {}) => {
     if (options.caller === undefined) return api.leaseKeepAlive(request, options);
     const outcome = Promise.withResolvers<Awaited<ReturnType<EtcdApi['leaseKeepAlive']>>>();
-    const renew = async ({ signal: _, ...left }: CallOptions) => {
+    const renew = async ({ signal: _, ...left }: EtcdCallOptions) => {
       const { timeoutMs = Number.POSITIVE_INFINITY } = left;
       if (timeoutMs >= ABANDONED_RENEWAL_MS) return api.leaseKeepAlive(request, left);
       const timer = clock.schedule(timeoutMs, () => outcome.reject(new KvError('DEADLINE')));
@@ -228,14 +228,14 @@ function limitedLogins(api: EtcdApi, clock: Clock): EtcdApi['authenticate'] {
     const name = request.name.length <= KNOWN_NAME_CHARS_MAX ? request.name : undefined;
     const pair = name === undefined ? undefined : `${options.caller?.address} ${name}`;
     const isKnown = () => pair !== undefined && known.has(pair);
-    const logIn = async (left: CallOptions) => {
+    const logIn = async (left: EtcdCallOptions) => {
       const result = await api.authenticate(request, left);
       if (pair !== undefined) addRecent(known, pair, KNOWN_MAX);
       return result;
     };
     if (isKnown()) return logIn(options);
     const outcome = Promise.withResolvers<Awaited<ReturnType<typeof logIn>>>();
-    const begin = async (left: CallOptions) => {
+    const begin = async (left: EtcdCallOptions) => {
       // Services that start together wait only for the first of their logins.
       if (isKnown()) return void logIn(left).then(outcome.resolve, outcome.reject);
       const endMs = clock.nowMs() + ABANDONED_LOGIN_MS;

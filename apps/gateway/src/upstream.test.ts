@@ -5,7 +5,7 @@ import type { Logger } from '@muster/daemon/logger';
 import { NodeClock } from '@muster/process';
 import { CertificateAuthority } from '../../../test/support/certificates.ts';
 import { readCommandLine } from './flags.ts';
-import { Upstream } from './upstream.ts';
+import { UpstreamEtcd } from './upstream.ts';
 
 test('renewed authorities are used while the key file is unusable', async (t) => {
   const [old, next] = [new CertificateAuthority(), new CertificateAuthority()];
@@ -15,7 +15,7 @@ test('renewed authorities are used while the key file is unusable', async (t) =>
   const line = readCommandLine(['--endpoints=https://127.0.0.1:1', ...flags], {});
   assert.ok(line.action === 'run');
   const log = { debug() {}, info() {}, warn() {} } as unknown as Logger;
-  const upstream = new Upstream(line.values, new NodeClock(), log);
+  const upstream = new UpstreamEtcd(line.values, new NodeClock(), log);
   t.after(() => upstream.close());
   const renewals = t.mock.method(upstream.remote, 'renewTls').mock;
   copyFileSync(next.issue({ name: 'other' }).key, key);
@@ -32,7 +32,7 @@ test('a gateway that uses TLS sends no call, and so no login, to a URL without i
   );
   assert.ok(line.action === 'run');
   const log = { debug() {}, info() {}, warn() {} } as unknown as Logger;
-  const upstream = new Upstream(line.values, new NodeClock(), log);
+  const upstream = new UpstreamEtcd(line.values, new NodeClock(), log);
   t.after(() => upstream.close());
   const { mock } = t.mock.method(upstream.remote, 'direct');
   assert.equal(await upstream.probe('http://127.0.0.1:2'), undefined);
@@ -50,7 +50,7 @@ for (const [version, warnings] of [
     assert.ok(line.action === 'run');
     const warned: string[] = [];
     const log = { debug() {}, info() {}, warn: (_: object, text: string) => warned.push(text) };
-    const upstream = new Upstream(line.values, new NodeClock(), log as unknown as Logger);
+    const upstream = new UpstreamEtcd(line.values, new NodeClock(), log as unknown as Logger);
     t.after(() => upstream.close());
     t.mock.method(upstream.remote.api, 'status', async () => ({ version, header: {} }));
     await upstream.poll();

@@ -10,9 +10,9 @@ import type { Logger } from '@muster/daemon/logger';
 import { CLIENT_LIMITS, type ClientTls, connectEtcd, type RemoteEtcd } from '@muster/etcd-client';
 import type { VersionInfo } from '@muster/gateway';
 import { readPem, tlsReason } from '@muster/http-server';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import { expectServerName, fitHeap, fitHeapSteeply, heapMib, StartRefused } from '@muster/process';
-import type { FlagValues } from './flags.ts';
+import type { GatewayFlagValues } from './flags.ts';
 import { createLentLoginCheck } from './lent-login.ts';
 import { scrapeMember } from './member-metrics.ts';
 import { memberLimits } from './upstream-limits.ts';
@@ -39,7 +39,7 @@ export const countsFor = (mib: number) => ({
 
 const COUNTS = countsFor(heapMib());
 
-export class Upstream {
+export class UpstreamEtcd {
   readonly remote: RemoteEtcd;
   /** Calls as `--token-user` or with `--token-cert`. Without those flags it is `remote`. */
   readonly tokenRemote: RemoteEtcd;
@@ -53,7 +53,7 @@ export class Upstream {
   onConnection = (): void => {};
   readonly #clock: Clock;
   readonly #log: Logger;
-  readonly #values: FlagValues;
+  readonly #values: GatewayFlagValues;
   #pems: Pems;
   /** What `tokenRemote` uses in place of `#pems`. */
   #tokenPems: Pems;
@@ -65,7 +65,7 @@ export class Upstream {
   #closed = false;
 
   /** Throws `StartRefused` for invalid or contradictory flags. */
-  constructor(values: FlagValues, clock: Clock, log: Logger) {
+  constructor(values: GatewayFlagValues, clock: Clock, log: Logger) {
     this.#clock = clock;
     this.#log = log;
     this.#values = values;
@@ -147,7 +147,7 @@ export class Upstream {
   }
 
   /** Reads the status and the metrics of one member, at the first of its URLs that may get a login. */
-  async inspect(clientUrls: readonly string[], call: CallOptions) {
+  async inspect(clientUrls: readonly string[], call: EtcdCallOptions) {
     const url = clientUrls.find((candidate) => this.remote.mayUse(candidate));
     if (url === undefined) throw new Error('the member has no client URL that may be used');
     const [status, metrics] = await Promise.all([
@@ -247,7 +247,7 @@ export class Upstream {
   }
 
   /** A member closes the connections of a certificate that it refuses, so nothing else would name the cause. */
-  async #checkTokenCertificate(call: CallOptions): Promise<void> {
+  async #checkTokenCertificate(call: EtcdCallOptions): Promise<void> {
     const isAdmitted = await this.tokenRemote.api.status(call).then(() => true, isAuthError);
     if (!isAdmitted && !this.#closed)
       this.#log.warn(
@@ -289,7 +289,7 @@ export class Upstream {
 
 type Pems = Pick<ClientTls, 'ca' | 'cert' | 'key'>;
 
-const readTokenPems = (values: FlagValues): Pems =>
+const readTokenPems = (values: GatewayFlagValues): Pems =>
   readPems({ cert: values['token-cert'], key: values['token-key'] });
 
 function readPems({ cacert = '', cert = '', key = '' }): Pems {
@@ -302,12 +302,15 @@ function readPems({ cacert = '', cert = '', key = '' }): Pems {
 
 type Login = { readonly name: string; readonly password: string };
 
-function readTokenCredentials({ 'token-user': user }: FlagValues): Login | undefined {
+function readTokenCredentials({ 'token-user': user }: GatewayFlagValues): Login | undefined {
   if (user !== '' && !user.includes(':')) throw misused('--token-user: expected name:password');
   return readCredentials({ user, password: '' });
 }
 
-function readCredentials({ user, password }: Pick<FlagValues, 'user' | 'password'>): Login | undefined {
+function readCredentials({
+  user,
+  password,
+}: Pick<GatewayFlagValues, 'user' | 'password'>): Login | undefined {
   if (user === '') {
     if (password !== '') throw misused('--password requires --user');
     return undefined;

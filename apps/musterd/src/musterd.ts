@@ -1,21 +1,21 @@
 /** The tree of commands. Without a command, `musterd` serves a member for the project that it is called in. */
 import { nearest, printableLines } from '@muster/base';
 import {
+  CommandFailure,
+  type CommandGroup,
   type Definition,
   describeCommand,
   describeUnknownCommand,
-  Failure,
-  type Group,
   groupCommands,
 } from '@muster/cli/command-line';
 import { FieldError } from '@muster/services';
-import { type Command, type CommandBody, passArguments, runCommand } from './process/command.ts';
+import { type CliCommand, type CommandBody, passArguments, runCommand } from './process/command.ts';
 import { PROJECT_FLAGS } from './project/project-flags.ts';
 
 /** The flags, the subcommands and the code of a command are loaded only when it is called. */
 type Branch = Definition & { load(): Promise<Subtree> };
 
-type Subtree = (CommandBody | Pick<Group<Command>, 'children'>) & {
+type Subtree = (CommandBody | Pick<CommandGroup<CliCommand>, 'children'>) & {
   /** Rewrites the line before it is parsed. */
   normalize?(argv: readonly string[]): readonly string[];
 };
@@ -135,7 +135,7 @@ const COMMANDS = groupCommands<Branch>({
   ],
 });
 
-export const ROOT: Group<Branch> = {
+export const ROOT: CommandGroup<Branch> = {
   name: 'musterd',
   summary: 'Muster, a service registry for the project in this folder',
   usage: '[COMMAND]',
@@ -171,7 +171,7 @@ async function dispatch(argv: readonly string[]): Promise<void> {
     return runCommand({ ...branch, ...subtree, name: `musterd ${word}` }, subtree.normalize?.(rest) ?? rest);
   }
   if (word !== '' && !word.startsWith('-'))
-    throw new Failure(describeUnknownCommand('musterd', word, await suggestCommand(word)), 2);
+    throw new CommandFailure(describeUnknownCommand('musterd', word, await suggestCommand(word)), 2);
   if (argv.some((arg) => /^--?h(elp)?(=|$)/.test(arg)))
     process.stdout.write(describeCommand('musterd', ROOT));
   else await (await import('./project/serve.ts')).serve(argv);
@@ -188,7 +188,7 @@ async function suggestCommand(word: string): Promise<string | undefined> {
 
 /** Throws an error again if it is a bug, so that its stack is printed. A file or a program that fails is no bug. */
 function findExitCode(error: unknown): number {
-  if (error instanceof Failure) return error.exitCode;
+  if (error instanceof CommandFailure) return error.exitCode;
   if (error instanceof FieldError) return 2;
   const { syscall, pid, status } = error as { syscall?: string; pid?: number; status?: number };
   if (syscall === undefined && pid === undefined) throw error;

@@ -10,7 +10,7 @@ import { limitMemory, SERVER_POLICY } from '@muster/process/memory';
 import { refuseEtcdData } from './bootstrap/etcd-data.ts';
 import { LostMember } from './bootstrap/lost-member.ts';
 import type { Server } from './compose/server.ts';
-import type { ServerOptions } from './compose/startup.ts';
+import type { StartupOptions } from './compose/startup.ts';
 import { readCommandLine, refusalText } from './config/command-line.ts';
 import { buildConfig, type Config } from './config/config.ts';
 import { helpText } from './config/help.ts';
@@ -24,7 +24,7 @@ type RunOptions = {
   /** Runs first. If it throws, the start fails. */
   readonly prepare?: () => void;
   readonly adjustConfig?: (context: JoinContext) => Promise<Config>;
-  readonly isAboutToEnable?: ServerOptions['isAboutToEnable'];
+  readonly isAboutToEnable?: StartupOptions['isAboutToEnable'];
   readonly onStarted?: (server: Server, log: Logger) => void;
   /** Called with the addresses for clients once linearizable requests are answered. */
   readonly onServing?: (addresses: readonly string[], server: Server, log: Logger) => void;

@@ -1,6 +1,6 @@
 /** What a client of xDS writes and reads, for tests that must misbehave as no real client does. */
 import { create, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
-import type { Codec } from '@muster/etcd';
+import type { ProtoCodec } from '@muster/etcd';
 import {
   ClusterLoadAssignmentSchema,
   DiscoveryRequestSchema,
@@ -20,12 +20,12 @@ export type Request = MessageInitShape<typeof DiscoveryRequestSchema>;
 export const requestBytes = (fields: Request): Uint8Array =>
   toBinary(DiscoveryRequestSchema, create(DiscoveryRequestSchema, fields));
 
-export const REQUEST: Codec<Request> = {
+export const REQUEST: ProtoCodec<Request> = {
   write: (writer, fields) => writer.raw(requestBytes(fields)),
   read: (bytes) => fromBinary(DiscoveryRequestSchema, bytes),
 };
 
-export const RESPONSE: Codec<DiscoveryResponse> = {
+export const RESPONSE: ProtoCodec<DiscoveryResponse> = {
   write: (writer, response) => writer.raw(toBinary(DiscoveryResponseSchema, response)),
   read: (bytes) => fromBinary(DiscoveryResponseSchema, bytes),
 };

@@ -15,6 +15,6 @@ export { type BudgetShare, MemoryBudget } from './memory-budget.ts';
 export { type Ledger, RateLimiter, type RateVerdict } from './rate-limiter.ts';
 export { type RefusalReason, Refusals } from './refusals.ts';
 export type { RunQueue } from './run-queue.ts';
-export { getScheduler, type Priority, Scheduler, whileWanted } from './scheduler.ts';
+export { getScheduler, Scheduler, type SchedulingPriority, whileWanted } from './scheduler.ts';
 export type { Release } from './semaphore.ts';
 export { WaitQueue } from './wait-queue.ts';

@@ -2,7 +2,7 @@ import { type Clock, TextMap } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { ClientId } from './client-id.ts';
 import { isWithinQuota } from './client-quota.ts';
-import { type Release, Semaphore, type Waiter } from './semaphore.ts';
+import { type PermitWaiter, type Release, Semaphore } from './semaphore.ts';
 
 /** What a `Limiter` enforces. A number that is left out sets no limit. */
 export type Limit = {
@@ -176,7 +176,7 @@ function enter(
   const free = semaphore.tryAcquire();
   if (free !== undefined) return void releases.push(free);
   return new Promise((resolve) => {
-    const grant: Waiter['grant'] = (release) => resolve(releases.push(release) > 0);
+    const grant: PermitWaiter['grant'] = (release) => resolve(releases.push(release) > 0);
     semaphore.acquire({ client, deadlineMs, grant, giveUp: mayGiveUp ? () => resolve(false) : undefined });
   });
 }

@@ -52,7 +52,7 @@ type Work = {
   readonly reject: (error: unknown) => void;
 };
 
-export type Priority = keyof typeof PRIORITY_CLASSES;
+export type SchedulingPriority = keyof typeof PRIORITY_CLASSES;
 
 const ofClocks = new WeakMap<Clock, Scheduler>();
 
@@ -69,7 +69,7 @@ export function getScheduler(clock: Clock): Scheduler {
  * loop, from a multilevel feedback queue.
  */
 export class Scheduler {
-  readonly queues: Readonly<Record<Priority, RunQueue>>;
+  readonly queues: Readonly<Record<SchedulingPriority, RunQueue>>;
   readonly #clock: Clock;
   readonly #sliceMs: number;
   /** How long the first slices of this iteration have taken. */
@@ -87,10 +87,10 @@ export class Scheduler {
     this.#clock = clock;
     this.#sliceMs = sliceMs ?? SLICE_MS;
     this.#longTasks = new Limiter(LIMITS.longTasks, clock);
-    const createQueue = (name: Priority, aborted?: RunQueue) =>
+    const createQueue = (name: SchedulingPriority, aborted?: RunQueue) =>
       new RunQueue(clock, { ...PRIORITY_CLASSES[name], ...(sliceMs !== undefined && { sliceMs }) }, aborted);
     const aborted = createQueue('aborted');
-    const names = Object.keys(PRIORITY_CLASSES) as Priority[];
+    const names = Object.keys(PRIORITY_CLASSES) as SchedulingPriority[];
     const queues = names.map((name) => [name, name === 'aborted' ? aborted : createQueue(name, aborted)]);
     this.queues = Object.fromEntries(queues);
   }

@@ -11,7 +11,7 @@ const WAITERS_PER_MS = 200;
 export type Release = () => void;
 
 /** Exactly one of `grant` and `giveUp` is called. Without `giveUp`, the waiter stays even if its client is aborted. */
-export type Waiter = {
+export type PermitWaiter = {
   readonly client: ClientId | undefined;
   /** When the waiter gives up, in `Clock.nowMs`. */
   readonly deadlineMs: number;
@@ -28,7 +28,7 @@ export class Semaphore {
   readonly #clock: Clock | undefined;
   readonly #periodMs: number;
   /** Most semaphores never have a waiter, and some exist once for each socket. */
-  #waiting: FairQueue<Waiter> | undefined;
+  #waiting: FairQueue<PermitWaiter> | undefined;
   #earlier: Period | undefined;
   #current: Period = { held: 0 };
   #periodEndMs = 0;
@@ -56,7 +56,7 @@ export class Semaphore {
     return this.#held < this.#permits && !this.#waiting?.size ? this.#take() : undefined;
   }
 
-  acquire(waiter: Waiter): void {
+  acquire(waiter: PermitWaiter): void {
     const free = this.tryAcquire();
     if (free !== undefined) return waiter.grant(free);
     this.#waiting ??= new FairQueue();
@@ -82,7 +82,7 @@ export class Semaphore {
     this.#isGranting = true;
     try {
       while (this.#held < this.#permits && this.#waiting.size > 0) {
-        const waiter = this.#waiting.shift() as Waiter;
+        const waiter = this.#waiting.shift() as PermitWaiter;
         if (this.#hasGivenUp(waiter)) waiter.giveUp?.();
         else waiter.grant(this.#take());
       }
@@ -92,7 +92,7 @@ export class Semaphore {
     if (this.#waiting.size === 0) this.#stopTimer();
   }
 
-  #hasGivenUp({ client, deadlineMs, giveUp }: Waiter, nowMs = this.#clock?.nowMs() ?? 0): boolean {
+  #hasGivenUp({ client, deadlineMs, giveUp }: PermitWaiter, nowMs = this.#clock?.nowMs() ?? 0): boolean {
     return giveUp !== undefined && (client?.aborted === true || nowMs >= deadlineMs);
   }
 

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryBudget } from '../../admission/src/memory-budget.ts';
 import { utf8, utf8Text } from './bytes.ts';
-import { Collector } from './collector.ts';
+import { ByteCollector } from './collector.ts';
 
 test('the cost is that of the bytes, into however many pieces they are cut', () => {
-  const collector = new Collector(1_000_000);
+  const collector = new ByteCollector(1_000_000);
 
   for (let i = 0; i < 300_000; i++) {
     collector.push(Uint8Array.of(i % 251));
@@ -16,7 +16,7 @@ test('the cost is that of the bytes, into however many pieces they are cut', () 
 });
 
 test('a lone piece is not copied, and not written to when another one follows', () => {
-  const collector = new Collector(100);
+  const collector = new ByteCollector(100);
   const first = utf8('one');
   collector.push(first);
   assert.equal(collector.bytes.buffer, first.buffer);
@@ -25,7 +25,7 @@ test('a lone piece is not copied, and not written to when another one follows', 
 });
 
 test('what is dropped does not stay for the sake of a short rest', () => {
-  const collector = new Collector(1_000_000);
+  const collector = new ByteCollector(1_000_000);
   for (let i = 0; i < 100; i++) collector.push(new Uint8Array(1000));
   collector.push(utf8('rest'));
   collector.drop(100_000);
@@ -40,7 +40,7 @@ test('what is dropped does not stay for the sake of a short rest', () => {
 test('the budget knows of the buffer, not of what was announced, and gets all of it back', () => {
   const budget = new MemoryBudget(1_000_000);
   const share = budget.share({ address: '', connection: {} }, () => {});
-  const collector = new Collector(100_000, share);
+  const collector = new ByteCollector(100_000, share);
   for (let i = 0; i < 90; i++) collector.push(new Uint8Array(1000));
   assert.equal(budget.used, 100_000, 'no more than can come');
   collector.drop(89_000);

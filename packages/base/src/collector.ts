@@ -10,7 +10,7 @@ const FIRST_BYTES = 4096;
  * Joins chunks in one buffer that doubles when it is full, so the cost is linear in the bytes however finely a client
  * splits them. A message that arrives in a single chunk is not copied.
  */
-export class Collector {
+export class ByteCollector {
   readonly #share: Account | undefined;
   readonly #maxBytes: number;
   #bytes: Uint8Array = EMPTY_BYTES;
@@ -95,7 +95,7 @@ export async function readAtMost(
   bytesMax: number,
   refuse = () => new Error(`the answer is longer than ${bytesMax} bytes`),
 ): Promise<Uint8Array> {
-  const collector = new Collector(bytesMax);
+  const collector = new ByteCollector(bytesMax);
   for await (const chunk of chunks) {
     if (collector.length + chunk.length > bytesMax) throw refuse();
     collector.push(chunk);

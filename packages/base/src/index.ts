@@ -25,7 +25,7 @@ export { addRecent, setRecent } from './collections/recent.ts';
 export { createObject, isObject, setMember } from './collections/safe-object.ts';
 export { SizedCache } from './collections/sized-cache.ts';
 export { HASHED_CHARS_MAX, TextMap } from './collections/text-map.ts';
-export { Collector, readAtMost } from './collector.ts';
+export { ByteCollector, readAtMost } from './collector.ts';
 export { listenToMarks, mark } from './coverage-marks.ts';
 export { crc32c } from './crc32c.ts';
 export { nearest } from './did-you-mean.ts';

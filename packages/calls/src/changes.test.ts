@@ -7,11 +7,11 @@ import {
   createProbe,
   type Dial,
   type DialResult,
-  type Instance,
   isServing,
+  type KnownInstance,
   ListSource,
+  type PortProbeResult,
   PRIORITIES,
-  type ProbeResult,
   RetainingSource,
 } from '@muster/services';
 import { fc } from '../../../test/support/fast-check.ts';
@@ -22,7 +22,7 @@ import { Target } from './pick/target.ts';
 import { WeightedSet } from './pick/weighted-set.ts';
 import { hashText } from './route/hash.ts';
 
-const createInstance = (id: number, more: Partial<Instance> = {}): Instance => ({
+const createInstance = (id: number, more: Partial<KnownInstance> = {}): KnownInstance => ({
   ...{ service: 'orders', id: `${id}`, url: `http://host-${id}/`, zone: `z${id % 3}`, weight: 1 + (id % 3) },
   ...{ status: 'up', health: 'unknown', tags: [], metadata: {}, createRevision: 1, modRevision: 1 },
   permanent: true,
@@ -83,9 +83,9 @@ test('a pool that follows a retaining source explains what a new pool would, how
   const check = fc.property(steps, fc.integer({ min: 1, max: 30 }), (script, period) => {
     const clock = new ManualClock();
     const registered = new ListSource();
-    const probes = new Map<string, (result: ProbeResult) => void>();
+    const probes = new Map<string, (result: PortProbeResult) => void>();
     const answering = new Set<string | undefined>();
-    const probe = (url: string, done: (result: ProbeResult) => void) => {
+    const probe = (url: string, done: (result: PortProbeResult) => void) => {
       probes.set(url, done);
       return () => probes.delete(url);
     };
@@ -144,10 +144,10 @@ test('a large set gives a key to the instance with the lowest score, and spreads
 });
 
 /** Replaces instances of a service, with picks of every kind after each change, and counts the reads of their fields. */
-function countReads(size: number, status: Instance['status']): number {
+function countReads(size: number, status: KnownInstance['status']): number {
   let reads = 0;
-  const get = (instance: Instance, field: keyof Instance) => ++reads && instance[field];
-  const create = (id: number, more?: Partial<Instance>) =>
+  const get = (instance: KnownInstance, field: keyof KnownInstance) => ++reads && instance[field];
+  const create = (id: number, more?: Partial<KnownInstance>) =>
     new Proxy(createInstance(id, { status, ...more }), { get });
   const options = { clock: new ManualClock(), prng: new Prng(1), zone: 'z0' };
   const registered = new ListSource();
@@ -157,7 +157,7 @@ function countReads(size: number, status: Instance['status']): number {
     confirm: () => () => {},
     probe: () => () => {},
   });
-  const subset = { name: 'heavy', includes: ({ weight }: Instance) => weight > 1 };
+  const subset = { name: 'heavy', includes: ({ weight }: KnownInstance) => weight > 1 };
   const pool = new ServicePool('orders', source, { ...options, route: () => subset });
   source.on('change', () => {
     const target = pool.choose({ scheme: 'http' });
@@ -187,8 +187,8 @@ test('a change and the picks after it look at no more instances in a larger serv
 
 test('a source with a filter opens the whole service only for an expired instance that answers', (t) => {
   const unfiltered = t.mock.fn(async () => new ListSource());
-  const probes: ((result: ProbeResult) => void)[] = [];
-  const probe = (_: string, done: (result: ProbeResult) => void) => {
+  const probes: ((result: PortProbeResult) => void)[] = [];
+  const probe = (_: string, done: (result: PortProbeResult) => void) => {
     probes.push(done);
     return () => {};
   };

@@ -6,7 +6,7 @@ import { type AddressInfo, createServer as createTcpServer } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
-import { type Instance, RetainingSource } from '@muster/services';
+import { type KnownInstance, RetainingSource } from '@muster/services';
 import { createFixedSource } from '@muster/services/testing';
 import { until } from '../../../test/support/until.ts';
 import { ServicePool } from './index.ts';
@@ -43,8 +43,8 @@ async function startServer(t: TestContext, name: string) {
 async function setUp(
   t: TestContext,
   count: number,
-  local: Partial<Instance> = {},
-  remote: Partial<Instance> = {},
+  local: Partial<KnownInstance> = {},
+  remote: Partial<KnownInstance> = {},
 ) {
   const locals = await Promise.all(Array.from({ length: count }, () => startServer(t, 'local')));
   const edge = await startServer(t, 'eu');
@@ -266,7 +266,7 @@ test('remote instances neither outvote nor replace an expired local one', () => 
       return () => {};
     },
   });
-  const [local, gone, after] = source.all as [Instance, Instance, Instance];
+  const [local, gone, after] = source.all as [KnownInstance, KnownInstance, KnownInstance];
   source.apply({ removed: [{ instance: local, reason: 'expired' }] });
   accept();
   source.apply({ removed: [{ instance: gone, reason: 'deregistered' }], changed: [{ after }] });

@@ -1,10 +1,10 @@
 export type { RequestOutline } from './attempt/answered-requests.ts';
 export { type Attempt, BODY_MAX_MS, LONG_MS } from './attempt/attempt.ts';
-export { Call, type CallSpan } from './attempt/call.ts';
+export { type CallSpan, ServiceCall } from './attempt/call.ts';
 export type { Connections } from './attempt/connections.ts';
 export { DECODING, type Decoded, isCorrupt } from './attempt/decompression-errors.ts';
 export { DedicatedConnection } from './attempt/dedicated-connection.ts';
-export { type CallOptions, DispatcherCall, isIdempotent } from './attempt/dispatcher-call.ts';
+export { DispatcherCall, type DispatcherCallOptions, isIdempotent } from './attempt/dispatcher-call.ts';
 export { closeAfterGrace, type DrainListener, STREAMS_MS } from './attempt/drains.ts';
 export { isConnectionLost } from './attempt/failure.ts';
 export { type BodyKind, GRPC_STATUSES, isStreamType } from './attempt/response-progress.ts';
@@ -25,7 +25,7 @@ export {
 } from './route/lane-headers.ts';
 export { isCheck, Operations } from './route/operation.ts';
 export type { Route } from './route/route.ts';
-export type { Session } from './route/session.ts';
+export type { StickySession } from './route/session.ts';
 export { formatList, ServicePool, type ServicePoolOptions } from './service-pool.ts';
 export { logsInConnection } from './transport/connection-login.ts';
 export { type CallHandler, RequestController } from './transport/handler.ts';

@@ -1,7 +1,7 @@
 /** The news of a revoked login travels with the rules, so it can arrive before the deletion of the login's instances. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Instance, instanceIdentity } from '@muster/services';
+import { instanceIdentity, type KnownInstance } from '@muster/services';
 import { createFixedSource } from '@muster/services/testing';
 import { ServicePool } from './index.ts';
 
@@ -14,7 +14,7 @@ function setup() {
   const revoke = (logins: string[], instances: string[] = []) =>
     pool.setRouting({ routes: [], lanes: [], revoked: { logins, instances } });
   const listPicked = () => [...new Set(Array.from({ length: 200 }, () => pool.pick().id))].sort();
-  return { source, pool, revoke, listPicked, leaked: source.all[0] as Instance };
+  return { source, pool, revoke, listPicked, leaked: source.all[0] as KnownInstance };
 }
 
 test('a listed instance gets no calls once its login is revoked, also if it is written again', () => {

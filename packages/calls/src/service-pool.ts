@@ -3,34 +3,40 @@ import { type Chance, longTimers } from '@muster/base';
 import type { Routing } from '@muster/contract';
 import { closedError, Listeners, MusterError, type Off } from '@muster/contract/client';
 import {
-  type Change,
-  type Instance,
+  type InstanceSource,
   instanceIdentity,
   isRevoked,
   isServing,
+  type KnownInstance,
   RegisteredProtocols,
-  type Source,
+  type SourceChange,
   type Subset,
 } from '@muster/services';
 // Bun replaces the bare name `undici` with a module of its own, whose dispatchers lack their methods.
 import { Dispatcher } from 'undici/index.js';
 import { AnsweredRequests } from './attempt/answered-requests.ts';
-import type { Call, Upstream } from './attempt/call.ts';
+import type { ServiceCall, Upstream } from './attempt/call.ts';
 import { type CallClock, ConnectTimer } from './attempt/connect-timer.ts';
-import { type ConnectionOptions, Connections } from './attempt/connections.ts';
-import { type CallOptions, DispatcherCall } from './attempt/dispatcher-call.ts';
-import { Drains } from './attempt/drains.ts';
+import { Connections, type InstanceConnectionOptions } from './attempt/connections.ts';
+import { DispatcherCall, type DispatcherCallOptions } from './attempt/dispatcher-call.ts';
+import { ConnectionDrains } from './attempt/drains.ts';
 import { RetryBudget } from './attempt/retry-budget.ts';
 import type { ServerCheck } from './attempt/server-check.ts';
 import { StillCalledInstances } from './attempt/still-called.ts';
 import { TrackedCall } from './attempt/tracked-call.ts';
 import type { TrafficMeter } from './attempt/traffic-meter.ts';
-import { WaitQueue } from './attempt/wait-queue.ts';
+import { WaitingCalls } from './attempt/wait-queue.ts';
 import { ProbeBudget } from './load/load-meter.ts';
 import { LoadProbes } from './load/load-probes.ts';
 import { type OpenProbeConnection, openProbeConnection } from './load/probe-connection.ts';
-import { Balancer, type Choice, type ChoiceOptions, type Explanation, type Scheme } from './pick/balancer.ts';
-import type { Result } from './pick/outlier-detection.ts';
+import {
+  Balancer,
+  type ChoiceOptions,
+  type Explanation,
+  type Scheme,
+  type TargetChoice,
+} from './pick/balancer.ts';
+import type { AttemptResult } from './pick/outlier-detection.ts';
 import type { Target } from './pick/target.ts';
 import { readLane } from './route/lane-headers.ts';
 import { Operations, type RequestKind } from './route/operation.ts';
@@ -42,7 +48,7 @@ const LISTED_MAX = 20;
 /** After a refresh, the source counts as up to date for this long, unless the source changes or another instance is ejected. */
 const FRESH_MS = 1_000;
 
-export type ServicePoolOptions = ConnectionOptions & {
+export type ServicePoolOptions = InstanceConnectionOptions & {
   /** Replaces the lanes and rules of `setRouting`. */
   readonly route?: Route;
   /** The caller's zone, whose instances it prefers while they have capacity. */
@@ -57,7 +63,7 @@ export type ServicePoolOptions = ConnectionOptions & {
   /** Lets a call that has reached nobody wait for an instance that is starting or may be restarting. */
   readonly waits?: boolean;
   /** Returns the check of a local instance's server, if it can have one. It lasts as long as the instance's registration. */
-  readonly checkServer?: (instance: Instance) => ServerCheck | undefined;
+  readonly checkServer?: (instance: KnownInstance) => ServerCheck | undefined;
   /** Counts the attempts for a report to the registry. */
   readonly meter?: TrafficMeter | undefined;
   /** Replaces the connections for load probes. */
@@ -80,14 +86,14 @@ export class ServicePool extends Dispatcher implements Upstream {
   readonly clock: CallClock;
   readonly budget: RetryBudget;
   readonly connectTimer: ConnectTimer;
-  readonly waitQueue: WaitQueue;
-  readonly drains: Drains;
+  readonly waitQueue: WaitingCalls;
+  readonly drains: ConnectionDrains;
   readonly answered = new AnsweredRequests();
   readonly meter: TrafficMeter | undefined;
   readonly protocols = new RegisteredProtocols();
   readonly closed = new Listeners<void>();
   readonly #name: string;
-  readonly #source: Source;
+  readonly #source: InstanceSource;
   readonly #options: ServicePoolOptions;
   readonly #balancer: Balancer;
   readonly #stillCalled: StillCalledInstances;
@@ -109,15 +115,15 @@ export class ServicePool extends Dispatcher implements Upstream {
   #refusal: Error | undefined;
   #isClosed = false;
 
-  constructor(name: string, source: Source, options: ServicePoolOptions = {}) {
+  constructor(name: string, source: InstanceSource, options: ServicePoolOptions = {}) {
     super();
     const { clock = createSystemClock(), prng = { float: Math.random }, zone } = options;
     this.clock = clock;
     this.budget = new RetryBudget(clock);
     this.connectTimer = new ConnectTimer(clock);
-    this.waitQueue = new WaitQueue(clock);
+    this.waitQueue = new WaitingCalls(clock);
     this.waitQueue.isOpen = options.waits === true;
-    this.drains = new Drains(clock);
+    this.drains = new ConnectionDrains(clock);
     this.#name = name;
     this.#prng = prng;
     this.#source = source;
@@ -149,13 +155,13 @@ export class ServicePool extends Dispatcher implements Upstream {
     this.#off = source.on('change', (change) => this.#onChange(change));
   }
 
-  override dispatch(options: CallOptions, handler: Dispatcher.DispatchHandler): boolean {
+  override dispatch(options: DispatcherCallOptions, handler: Dispatcher.DispatchHandler): boolean {
     this.start(new DispatcherCall(options, handler));
     return true;
   }
 
   /** Routes a call and picks its first instance, or fails the call. */
-  start(call: Call): void {
+  start(call: ServiceCall): void {
     const nowMs = this.clock.nowMs();
     let subset: Subset | undefined;
     let target: Target | undefined;
@@ -177,7 +183,7 @@ export class ServicePool extends Dispatcher implements Upstream {
   }
 
   /** Lets a call that has found no instance wait for an instance or for a refresh. If neither is to be expected, the call fails. */
-  #awaitInstance(call: Call, subset: Subset | undefined): void {
+  #awaitInstance(call: ServiceCall, subset: Subset | undefined): void {
     call.prepareToWait();
     const retry = () => this.start(call);
     const giveUp = (remark = '') => {
@@ -245,7 +251,7 @@ export class ServicePool extends Dispatcher implements Upstream {
   }
 
   /** Routes a request and picks its first instance. It also gives the request its session and its visit. */
-  #chooseFirst(request: RoutedRequest & Partial<Call>, nowMs = this.clock.nowMs()) {
+  #chooseFirst(request: RoutedRequest & Partial<ServiceCall>, nowMs = this.clock.nowMs()) {
     if (this.#refusal) throw this.#refusal;
     this.#stillCalled.calledAtMs = nowMs;
 
@@ -270,12 +276,12 @@ export class ServicePool extends Dispatcher implements Upstream {
   readonly #isServing = (subset: Subset): boolean => this.#balancer.isServing(subset);
 
   /** Probes the load of some instances before the call, if that is worthwhile. Returns whether the call starts only after the probes. */
-  #probe(call: Call, target: Target, subset: Subset | undefined, nowMs: number): boolean {
+  #probe(call: ServiceCall, target: Target, subset: Subset | undefined, nowMs: number): boolean {
     const balancer = this.#balancer;
     const improve =
       target.instance.loadProbes &&
       !target.isRemote &&
-      this.#probes.prepare(balancer.last as Choice, balancer.latencyMs, nowMs);
+      this.#probes.prepare(balancer.last as TargetChoice, balancer.latencyMs, nowMs);
     if (!improve) return false;
     call.prepareToWait();
     // Tracers look for a request's parent in the context in which it is sent.
@@ -298,7 +304,7 @@ export class ServicePool extends Dispatcher implements Upstream {
     path = '',
     affinity,
     getHeader = () => undefined,
-  }: Partial<RoutedRequest> = {}): Instance {
+  }: Partial<RoutedRequest> = {}): KnownInstance {
     const { subset, target } = this.#chooseFirst({ method, path, affinity, getHeader });
     if (!target || !isServing(target.instance)) this.refresh();
     if (!target) throw createNoInstanceError(this.#describeNoInstance(subset));
@@ -308,7 +314,7 @@ export class ServicePool extends Dispatcher implements Upstream {
   }
 
   /** Counts a gRPC call of a client that connects by itself. The balancer learns nothing. */
-  track(to: Pick<Instance, 'id' | 'lane'>, path: string, getHeader: RoutedRequest['getHeader']) {
+  track(to: Pick<KnownInstance, 'id' | 'lane'>, path: string, getHeader: RoutedRequest['getHeader']) {
     const target = this.#balancer.get(instanceIdentity({ ...to, service: this.#name }));
     const meter = target && this.meter;
     const operation = this.#operations.find('POST', path, true);
@@ -364,7 +370,7 @@ export class ServicePool extends Dispatcher implements Upstream {
     this.#balancer.recordHead(target, kind, nowMs);
   }
 
-  record(target: Target, result: Result, nowMs?: number): void {
+  record(target: Target, result: AttemptResult, nowMs?: number): void {
     const ejectedUntilMs = target.ejection.untilMs;
     this.#balancer.record(target, result, nowMs);
     if (target.ejection.untilMs > ejectedUntilMs) this.#freshUntilMs = 0;
@@ -423,7 +429,7 @@ export class ServicePool extends Dispatcher implements Upstream {
     await this.#source.close();
   }
 
-  #onChange({ added, changed, removed }: Change): void {
+  #onChange({ added, changed, removed }: SourceChange): void {
     const written = added.concat(changed.map(({ after }) => after));
     const present = written.map((instance) =>
       this.#hasRevokedLogin(instance) ? toDown(instance) : instance,
@@ -444,13 +450,13 @@ export class ServicePool extends Dispatcher implements Upstream {
   }
 
   /** Whether a draining instance stays in use depends on the others, so this comes after all changes. */
-  #reportStillCalled(present: readonly Instance[]): void {
+  #reportStillCalled(present: readonly KnownInstance[]): void {
     const targets = present.flatMap((instance) => this.#balancer.get(instanceIdentity(instance)) ?? []);
     const stayInUse = targets.filter((target) => this.#stillCalled.update(target));
     if (stayInUse.length > 0) this.meter?.reportNow();
   }
 
-  #setInstance(instance: Instance): void {
+  #setInstance(instance: KnownInstance): void {
     const target = this.#balancer.get(instanceIdentity(instance));
     const before = target?.instance;
     if (target && !isSameRegistration(target.instance, instance)) this.#dropCheck(target);
@@ -462,11 +468,11 @@ export class ServicePool extends Dispatcher implements Upstream {
     this.drains.set(this.#hasRevokedLogin(instance) ? toLeaving(instance) : instance, before);
   }
 
-  #hasRevokedLogin({ loginId }: Instance): boolean {
+  #hasRevokedLogin({ loginId }: KnownInstance): boolean {
     return this.#revokedLogins.has(loginId);
   }
 
-  #removeInstance(removal: Change['removed'][number]): void {
+  #removeInstance(removal: SourceChange['removed'][number]): void {
     const identity = instanceIdentity(removal.instance);
     const target = this.#balancer.get(identity);
     if (target) this.#stillCalled.delete(target);
@@ -497,7 +503,10 @@ export class ServicePool extends Dispatcher implements Upstream {
 const isDeliberate = (subset: Subset | undefined) => subset?.isPinned || subset?.tolerates === 'anything';
 
 /** Returns the instance of a call's dedicated connection, unless the call belongs to a page of another version. */
-function findLoggedIn({ dedicated, visit }: Partial<Call>, subset: Subset | undefined): Target | undefined {
+function findLoggedIn(
+  { dedicated, visit }: Partial<ServiceCall>,
+  subset: Subset | undefined,
+): Target | undefined {
   const target = dedicated?.target;
   if (!target || visit?.pin === undefined) return target;
 
@@ -505,15 +514,19 @@ function findLoggedIn({ dedicated, visit }: Partial<Call>, subset: Subset | unde
 }
 
 /** Another lease or URL may belong to another program. */
-const isSameRegistration = (a: Instance, b: Instance) =>
+const isSameRegistration = (a: KnownInstance, b: KnownInstance) =>
   a.leaseId === b.leaseId && a.url === b.url && !b.suspect;
 
-const toDown = (instance: Instance): Instance => ({ ...instance, status: 'down' });
+const toDown = (instance: KnownInstance): KnownInstance => ({ ...instance, status: 'down' });
 /** The connections to such an instance are drained, unless it serves again meanwhile. */
-const toLeaving = (instance: Instance): Instance => ({ ...instance, status: 'draining', weight: 0 });
+const toLeaving = (instance: KnownInstance): KnownInstance => ({
+  ...instance,
+  status: 'draining',
+  weight: 0,
+});
 
 /** Whether an instance is at most a last resort, so that its connections are not worth keeping. */
-const isIdle = ({ status, suspect, trusted }: Instance) => status !== 'up' || (suspect && !trusted);
+const isIdle = ({ status, suspect, trusted }: KnownInstance) => status !== 'up' || (suspect && !trusted);
 
 /** Whether an instance does so badly that the source may have missed its end. */
 function mayBeGone(target: Target, nowMs: number): boolean {

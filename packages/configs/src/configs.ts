@@ -1,8 +1,8 @@
 import { onAbort } from '@muster/base';
 import type { ConfigLayer, ConfigRollout, ConfigRolloutPatch } from '@muster/contract';
 import { dropByteOrderMark, KvError, unless } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
-import { type Registry, Session } from '@muster/registry';
+import type { EtcdCallOptions } from '@muster/kv';
+import { type Registry, ServerSession } from '@muster/registry';
 import { Encryption } from './encryption/encryption.ts';
 import { Harm } from './harm/harm.ts';
 import type { TrialEvaluator } from './harm/trial.ts';
@@ -17,7 +17,7 @@ import { Erasure } from './rollouts/erasure.ts';
 import { findHiding } from './rollouts/hiding.ts';
 import { type RolloutQuery, RolloutRequests, type WaitOptions } from './rollouts/requests.ts';
 import { ReturningReaders } from './rollouts/returning.ts';
-import { Rollouts } from './rollouts/rollouts.ts';
+import { ConfigRollouts } from './rollouts/rollouts.ts';
 import { ConfigAccess } from './store/access.ts';
 import type { ApplyRequest } from './store/apply.ts';
 import {
@@ -28,7 +28,7 @@ import {
   type WriteOptions,
 } from './store/drafting/commands.ts';
 import { requireValid } from './store/history.ts';
-import type { LayerId, Selection } from './store/layer-id.ts';
+import type { LayerId, LayerSelection } from './store/layer-id.ts';
 import { maintain } from './store/maintenance.ts';
 import { MergedValues } from './store/merged-values.ts';
 import { diffNamespaces } from './store/namespace-diff.ts';
@@ -89,7 +89,7 @@ export class Configs {
   readonly #secretReads: SecretReads;
   readonly #commands: ConfigCommands;
   readonly #returning: ReturningReaders;
-  readonly #rollouts: Rollouts;
+  readonly #rollouts: ConfigRollouts;
   readonly #requests: RolloutRequests;
   readonly #erasure: Erasure;
 
@@ -102,7 +102,7 @@ export class Configs {
     isReachable = false,
     requiresLogin,
   }: ConfigsOptions) {
-    const store = new OwnStore(new Session(registry.session.context, undefined, REMEDY));
+    const store = new OwnStore(new ServerSession(registry.session.context, undefined, REMEDY));
     const texts = new Texts(store, registry.secretKeys);
     this.worker = worker;
     this.table = new ConfigTable(store);
@@ -145,7 +145,7 @@ export class Configs {
       findAhead: (ids) => this.following.findAhead(ids),
     });
 
-    this.#rollouts = new Rollouts({
+    this.#rollouts = new ConfigRollouts({
       ...this.#parts,
       readers: this.readers,
       evaluator: evaluator ?? new Harm(registry),
@@ -185,17 +185,17 @@ export class Configs {
    * @example
    * const { value } = await configs.read({ names: ['shared', 'orders'], ns: 'prod' }, { token });
    */
-  read(selection: Selection, call: CallOptions) {
+  read(selection: LayerSelection, call: EtcdCallOptions) {
     return this.#queries.read(selection, call);
   }
 
   /** Resolves with the value that readers had before that of `layers`. Rejects with NOT_FOUND. */
-  readBefore(selection: Selection, layers: readonly ConfigLayer[], call: CallOptions) {
+  readBefore(selection: LayerSelection, layers: readonly ConfigLayer[], call: EtcdCallOptions) {
     return this.#queries.readBefore(selection, layers, call);
   }
 
   /** Resolves with the value of one layer alone, by default in its current version. Rejects with NOT_FOUND. */
-  async readVersion(id: LayerId, number: number | undefined, call: CallOptions) {
+  async readVersion(id: LayerId, number: number | undefined, call: EtcdCallOptions) {
     const { version, source, json } = await this.#readVersion(id, number, call);
     if (hasDocuments({ format: version.format ?? 'json', source, json }))
       throw new KvError('INVALID_CONFIG', { detail: `${id.name}: ${SEVERAL_DOCUMENTS}` });
@@ -203,20 +203,20 @@ export class Configs {
   }
 
   /** Resolves with a layer's text as it was written, by default in its current version. Rejects with NOT_FOUND. */
-  async readSource(id: LayerId, number: number | undefined, call: CallOptions) {
+  async readSource(id: LayerId, number: number | undefined, call: EtcdCallOptions) {
     const { version, source, json } = await this.#readVersion(id, number, call);
     const isJsonc = version.format === 'json' && json !== dropByteOrderMark(source);
     return { version, text: source, isJsonc };
   }
 
-  #readVersion(id: LayerId, number: number | undefined, call: CallOptions) {
+  #readVersion(id: LayerId, number: number | undefined, call: EtcdCallOptions) {
     return this.#audit(id, call, this.#queries.readVersion(id, number, call), ({ version }) => [version]);
   }
 
   /** Resolves like `reading`. Those of the versions that it shows which belong to a secret become events. */
   #audit<T>(
     id: LayerId,
-    call: CallOptions,
+    call: EtcdCallOptions,
     reading: Promise<T>,
     listShown: (result: T) => readonly ReadVersion[],
   ): Promise<T> {
@@ -227,26 +227,26 @@ export class Configs {
   }
 
   /** Lists a layer's history, the newest version first. Rejects with NOT_FOUND. */
-  listVersions(id: LayerId, call: CallOptions) {
+  listVersions(id: LayerId, call: EtcdCallOptions) {
     return this.#queries.listVersions(id, call);
   }
 
   /** Compares two versions of a layer. By default that is its last change. */
-  diff(id: LayerId, versions: Parameters<ConfigQueries['diff']>[1], call: CallOptions) {
+  diff(id: LayerId, versions: Parameters<ConfigQueries['diff']>[1], call: EtcdCallOptions) {
     return this.#audit(id, call, this.#queries.diff(id, versions, call), ({ from, to, hidden }) =>
       hidden ? [] : [from, to].filter(Boolean).map((version) => ({ ...id, version })),
     );
   }
 
   /** Compares the merged values that two layers of one name give their readers. */
-  diffNamespaces(from: LayerId, to: LayerId, call: CallOptions) {
+  diffNamespaces(from: LayerId, to: LayerId, call: EtcdCallOptions) {
     return this.#audit(to, call, diffNamespaces(this.#parts, from, to, call), ({ hidden }) =>
       hidden ? [] : [from, to].flatMap((id) => this.table.select({ ...id, names: [id.name] })),
     );
   }
 
   /** Tells which layer each value of a selection comes from. */
-  listOrigins(selection: Selection, call: CallOptions) {
+  listOrigins(selection: LayerSelection, call: EtcdCallOptions) {
     const reading = this.#queries.listOrigins(selection, call);
     return this.#secretReads.audit(selection, call, reading, ({ layers, hidden }) =>
       hidden ? [] : layers.filter(({ name }) => this.table.isSecret(name)),
@@ -254,30 +254,35 @@ export class Configs {
   }
 
   /** Lists the configurations that the client may read. */
-  list(query: ListQuery, call: CallOptions) {
+  list(query: ListQuery, call: EtcdCallOptions) {
     return this.#queries.list(query, call);
   }
 
   /** Writes a layer. Rejects with BAD_REQUEST, which has `mistakes`, if the text has no value. */
-  async set(layer: LayerText, options: ChangeOptions, call: CallOptions) {
+  async set(layer: LayerText, options: ChangeOptions, call: EtcdCallOptions) {
     return this.#requests.conclude(await this.#commands.set(layer, options, call), options, call);
   }
 
   /** Changes fields of a layer's text. `patch` is JSON: a merge patch, or a list of `ConfigFieldEdit`. Rejects like `set`. */
-  async patch(id: LayerId, patch: string, options: ChangeOptions, call: CallOptions): Promise<ConfigRollout> {
+  async patch(
+    id: LayerId,
+    patch: string,
+    options: ChangeOptions,
+    call: EtcdCallOptions,
+  ): Promise<ConfigRollout> {
     const written = await this.#commands.patch(id, patch, options, call, options.wait?.signal);
     return this.#requests.conclude(written, options, call);
   }
 
   /** Writes many layers as one change. Its `drift` has the layers that it leaves alone although they differ from the files. */
-  async apply(request: ApplyRequest, options: ChangeOptions, call: CallOptions): Promise<ConfigRollout> {
+  async apply(request: ApplyRequest, options: ChangeOptions, call: EtcdCallOptions): Promise<ConfigRollout> {
     const { drift, ...written } = await this.#commands.apply(request, options, call);
     const rollout = await this.#requests.conclude(written, options, call);
     return drift.length > 0 ? { ...rollout, drift: [...drift] } : rollout;
   }
 
   /** Deletes a layer, and keeps its history unless it is to `purge` that. In a full store, the history goes in any case. */
-  async delete(id: LayerId, options: DeleteOptions & WaitOptions, call: CallOptions) {
+  async delete(id: LayerId, options: DeleteOptions & WaitOptions, call: EtcdCallOptions) {
     const written = await unless('NO_SPACE', this.#commands.delete(id, options, call));
     if (written) return this.#requests.conclude(written, options, call);
 
@@ -285,7 +290,7 @@ export class Configs {
   }
 
   /** Writes an earlier version again. Without a number, it ends the layer's open change, or else writes the promoted version before the current one. */
-  async rollback(id: LayerId, number: number | undefined, options: ChangeOptions, call: CallOptions) {
+  async rollback(id: LayerId, number: number | undefined, options: ChangeOptions, call: EtcdCallOptions) {
     // A precondition does not hold during a change, which the write below reports.
     const mayEndChange = number === undefined && !options.precondition;
     const ended = mayEndChange && (await this.#requests.rollBackOpen(id, options, call));
@@ -295,12 +300,12 @@ export class Configs {
   }
 
   /** Describes a change of a layer, by default its latest. Rejects with NOT_FOUND. */
-  getRollout(id: LayerId, query: RolloutQuery, call: CallOptions) {
+  getRollout(id: LayerId, query: RolloutQuery, call: EtcdCallOptions) {
     return this.#requests.get(id, query, call);
   }
 
   /** Fits a change to what the client may read: it gets the reasons of a secret's readers, and no fields of other people's layers. */
-  async disclose(rollout: ConfigRollout, call: CallOptions): Promise<ConfigRollout> {
+  async disclose(rollout: ConfigRollout, call: EtcdCallOptions): Promise<ConfigRollout> {
     return this.#requests.concealFields(await this.following.revealReasons(rollout, call), call);
   }
 
@@ -309,7 +314,7 @@ export class Configs {
     id: LayerId,
     patch: ConfigRolloutPatch & Pick<RolloutQuery, 'id'>,
     options: WaitOptions,
-    call: CallOptions,
+    call: EtcdCallOptions,
   ) {
     return this.#requests.end(id, patch, options, call);
   }

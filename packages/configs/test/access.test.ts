@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { CallOptions, PermissionType } from '@muster/kv';
+import type { EtcdCallOptions, PermissionType } from '@muster/kv';
 import { codeOf, login, withUsers } from '../../member/test/auth-harness.ts';
 import { OWN, startAlone, toId } from './servers.ts';
 
@@ -43,7 +43,7 @@ test('a layer that exists and may not be read is an error, and one that does not
 test('the text of a layer needs the permission for its history, because it may have comments', async () => {
   const { configs, set, ann, root, wait } = await startWithAnn(['read', 'config/orders']);
   await set('orders', 'mode: 0644 # why', { format: 'yaml' });
-  const read = (call: CallOptions) =>
+  const read = (call: EtcdCallOptions) =>
     wait(configs.following.read({ names: ['orders'], ns: 'default', format: 'yaml' }, call));
 
   assert.equal((await read(root)).value.json, '"mode: 0644 # why"');
@@ -124,7 +124,7 @@ test('marking a name takes the right to publish all its layers, and removes its 
     'config/@staging0',
   ]);
   for (const text of ['{"a":1}', '{"a":2}']) await set('db', text);
-  const mark = (call: CallOptions) => set('db@staging', '{"b":1}', { secret: true, call });
+  const mark = (call: EtcdCallOptions) => set('db@staging', '{"b":1}', { secret: true, call });
   await assert.rejects(mark(ann), { code: 'PERMISSION_DENIED' });
 
   await assert.rejects(mark(OWN), {
@@ -180,9 +180,9 @@ test('events name the layer, the version, the author and the outcome, for those 
     member.api.put({ key: Buffer.from('config/orders'), value: Buffer.from('{"password":hunter2}') }, root),
   );
   await cluster.run(3000);
-  const list = async (ns: string, call: CallOptions) =>
+  const list = async (ns: string, call: EtcdCallOptions) =>
     (await wait(registry.listEvents({ ns }, call))).result.events;
-  const listLines = async (ns: string, call: CallOptions) =>
+  const listLines = async (ns: string, call: EtcdCallOptions) =>
     (await list(ns, call)).map(({ layer, to, user }) => `${layer?.ns}/${layer?.name}: ${to} by ${user}`);
 
   const ofDefault = ['default/orders: version 2, refused by undefined', 'default/orders: version 1 by root'];

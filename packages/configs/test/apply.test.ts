@@ -1,7 +1,7 @@
 /** After an `apply` the store agrees with the folder, or the result names each difference. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import { login, withUsers } from '../../member/test/auth-harness.ts';
 import type { ApplyRequest } from '../src/store/apply.ts';
 import { OWN, type Server, startAlone, toId } from './servers.ts';
@@ -9,7 +9,7 @@ import { OWN, type Server, startAlone, toId } from './servers.ts';
 const SHOP = 'git.example/shop/config';
 const BILLING = 'git.example/billing/config';
 
-type More = Partial<ApplyRequest> & { readonly call?: CallOptions; readonly dryRun?: boolean };
+type More = Partial<ApplyRequest> & { readonly call?: EtcdCallOptions; readonly dryRun?: boolean };
 
 /** Resolves with what has become of each layer, as in `a@prod deleted` or `b@default edited`. */
 async function apply(

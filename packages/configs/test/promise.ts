@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { Prng } from '@muster/base';
 import type { ConfigFormat } from '@muster/contract';
 import { SEED } from '../../../test/support/stress.ts';
-import { deliver, type Layer, parseConfig } from '../src/values/index.ts';
+import { deliver, type LayerSource, parseConfig } from '../src/values/index.ts';
 import { drawEnvStack, drawPropertiesStack, drawTomlStack, drawYamlStack } from './written-layers.ts';
 
 /** Returns the values of files. A map is an object, and any key or scalar is a string that tells its type too. */
@@ -12,7 +12,7 @@ export type Parser = (files: readonly string[]) => unknown[] | Promise<unknown[]
 
 const STACKS = { yaml: drawYamlStack, toml: drawTomlStack, properties: drawPropertiesStack };
 
-export async function toLayer(format: ConfigFormat, source: string): Promise<Layer> {
+export async function toLayer(format: ConfigFormat, source: string): Promise<LayerSource> {
   return { format, source, json: await parseConfig(format, source) };
 }
 

@@ -1,7 +1,7 @@
 /** Servers with configurations, on simulated members and simulated time. */
 import { toSpan, utf8, utf8Text } from '@muster/base';
 import type { ConfigFormat } from '@muster/contract';
-import type { CallOptions, EtcdApi } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions } from '@muster/kv';
 import { Registry, type RegistryOptions } from '@muster/registry';
 import type { LocalApi } from '../../member/src/index.ts';
 import { SimCluster, type SimMember } from '../../member/test/sim-cluster.ts';
@@ -16,7 +16,7 @@ export function toId(path: string): LayerId {
   return { name, ns, ...(lane !== undefined && { lane }) };
 }
 
-type SetOptions = WriteOptions & { format?: ConfigFormat; secret?: boolean; call?: CallOptions };
+type SetOptions = WriteOptions & { format?: ConfigFormat; secret?: boolean; call?: EtcdCallOptions };
 
 /** Builds the configurations on a member as the daemon does. They work until `stop`, or until the member crashes. */
 export function startServer(
@@ -57,14 +57,14 @@ export function startServer(
     set: (path: string, text: string, { format = 'json', secret, call = OWN, ...options }: SetOptions = {}) =>
       wait(configs.set({ ...toId(path), format, text, secret }, options, call)),
     /** `path` may have several names, as in `shared,orders@prod`. */
-    async get(path: string, call: CallOptions = OWN) {
+    async get(path: string, call: EtcdCallOptions = OWN) {
       const { name, ...place } = toId(path);
       return (await wait(configs.read({ names: name.split(','), ...place }, call))).value.json;
     },
-    versions: async (path: string, call: CallOptions = OWN) =>
+    versions: async (path: string, call: EtcdCallOptions = OWN) =>
       (await wait(configs.listVersions(toId(path), call))).versions,
     /** Writes a key as a client does. Without a value it deletes the key. */
-    put: (key: string, value: string | undefined, call: CallOptions = {}) =>
+    put: (key: string, value: string | undefined, call: EtcdCallOptions = {}) =>
       wait<{ revision: number }>(
         value === undefined
           ? api.deleteRange({ key: utf8(key) }, call)

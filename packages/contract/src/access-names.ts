@@ -56,7 +56,7 @@ export type ConfigGrant = {
 const CONFIG_ROLE = /^(config|publish):(?:~([^./]+)\.)?([^/]+)\/(.+)$/;
 
 /** What a user or a rule is given. */
-export type Grant = {
+export type AccessGrant = {
   /** The role that applies in all namespaces. */
   readonly role?: BuiltInRole;
   /** The store's roles for single lanes, rollouts and configurations, such as `lane:alice`. */
@@ -129,11 +129,11 @@ export function parseConfigRole(role: string): ConfigGrant | undefined {
   return ns && pattern ? { kind: kind as ConfigGrant['kind'], ns, lane, pattern } : undefined;
 }
 
-/** Whether a role is one that `Grant.grants` can have. */
+/** Whether a role is one that `AccessGrant.grants` can have. */
 export const isGrantRole = (role: string): boolean => Boolean(parseGrantRole(role) ?? parseConfigRole(role));
 
 /** Returns the store's roles for a grant. */
-export function toStoreRoles({ role, grants = [] }: Grant): readonly string[] {
+export function toStoreRoles({ role, grants = [] }: AccessGrant): readonly string[] {
   if (role === undefined) return grants;
   return [role === 'admin' ? ROOT : role, ...grants];
 }
@@ -160,12 +160,12 @@ export function isCustomRole(role: string): boolean {
 }
 
 /** Returns a grant as one word, such as `viewer+lane:alice`. */
-export function formatGrant({ role, grants = [] }: Grant): string {
+export function formatGrant({ role, grants = [] }: AccessGrant): string {
   return (role ? [role, ...grants] : grants).join('+');
 }
 
 /** Returns the user as whom a rule's tokens act. All people with equal grants share a user. */
-export function toRuleUser(rule: Grant & { readonly service?: string }): string {
+export function toRuleUser(rule: AccessGrant & { readonly service?: string }): string {
   return rule.service ?? RULE_USER_PREFIX + formatGrant(rule);
 }
 

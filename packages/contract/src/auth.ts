@@ -2,8 +2,8 @@
 
 import { orElse, utf8, utf8Text } from '@muster/base';
 import {
+  type AccessGrant,
   type BuiltInRole,
-  type Grant,
   isRuleUser,
   joinServiceName,
   splitServiceName,
@@ -75,7 +75,11 @@ export const isScopedToken = (token: string | undefined): token is string =>
   token?.startsWith(ENCODED_HEADER) === true;
 
 /** Gives a grant, or the login of a service, to the tokens whose `claim` is `value` or lists it. */
-export type ClaimRule = Grant & { readonly claim: string; readonly value: string; readonly service?: string };
+export type ClaimRule = AccessGrant & {
+  readonly claim: string;
+  readonly value: string;
+  readonly service?: string;
+};
 
 export type OidcIssuer = {
   /** It must equal a token's `iss`. */

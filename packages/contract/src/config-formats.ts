@@ -1,5 +1,6 @@
 import { utf8TextOrUndefined } from '@muster/base';
 import { fromBase64, toBase64 } from './json/json-codec.ts';
+import type { ConfigFormat } from './resources.ts';
 
 /** The formats of configurations, as files and HTTP name them. The first extension and the first media type are the usual ones. */
 export const CONFIG_FORMATS = {
@@ -14,8 +15,6 @@ export const CONFIG_FORMATS = {
   text: { extensions: ['txt'], mediaTypes: ['text/plain'] },
   binary: { extensions: [], mediaTypes: ['application/octet-stream'] },
 } as const;
-
-export type ConfigFormat = keyof typeof CONFIG_FORMATS;
 
 /** The formats that are read as text. */
 export type TextFormat = Exclude<ConfigFormat, 'binary'>;

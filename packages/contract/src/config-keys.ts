@@ -7,7 +7,7 @@ import { DEFAULT_NAMESPACE } from './resource-names.ts';
 /** A name consists of segments separated by `/`, without `@` or white space. */
 const NAME = /^[^/@\s]+(\/[^/@\s]+)*$/;
 
-export type ConfigVersion = {
+export type CopiedVersion = {
   readonly number: number;
   /** The JSON exactly as it was written. */
   readonly text: string;
@@ -78,7 +78,7 @@ export function describeCopy(name: string): string {
 }
 
 /** Returns `undefined` if the key or value is not in this format: any client may write there. */
-export function decodeConfigVersion(key: string, value: string): ConfigVersion | undefined {
+export function decodeConfigVersion(key: string, value: string): CopiedVersion | undefined {
   const number = /@([1-9]\d{0,14})$/.exec(key)?.[1];
   if (number === undefined) return undefined;
   try {

@@ -1,11 +1,11 @@
 export {
   ACCESS_ROLE,
+  type AccessGrant,
   BUILT_IN_ROLES,
   type BuiltInRole,
   type ConfigGrant,
   findServerName,
   formatGrant,
-  type Grant,
   type GrantKind,
   isCustomRole,
   isGatewayUser,
@@ -47,6 +47,7 @@ export {
   socketAddress,
   URL_BEGINS,
 } from './addresses.ts';
+export type { AnswerRow, AnswerSource, OwnTrial } from './answer-source.ts';
 export {
   type AccessDocument,
   type ClaimRule,
@@ -75,7 +76,6 @@ export {
 export { ifAbsent, ifLease, ifModRevision } from './compares.ts';
 export {
   CONFIG_FORMATS,
-  type ConfigFormat,
   decodeBinaryValue,
   encodeBinaryValue,
   findFormatOfMediaType,
@@ -91,7 +91,7 @@ export {
   CONFIG_RECORDS_PREFIX,
   CONFIG_SECRETS_PREFIX,
   CONFIG_STORE_PREFIX,
-  type ConfigVersion as CopiedVersion,
+  type CopiedVersion,
   configKey,
   configVersionsPrefix,
   decodeConfigVersion,

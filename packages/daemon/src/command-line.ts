@@ -4,15 +4,17 @@ import { BadValue, type Parser } from './flag-values.ts';
 import type { HelpRow } from './help.ts';
 
 /** `fallback` is the default, written as a user would type it. */
-export type Flag<T = unknown> = {
+export type ServerFlag<T = unknown> = {
   readonly parse: Parser<T>;
   readonly fallback: string;
   readonly help: string;
 };
 
-export type ParsedFlags<Table> = { readonly [K in keyof Table]: Table[K] extends Flag<infer T> ? T : never };
+export type ParsedFlags<Table> = {
+  readonly [K in keyof Table]: Table[K] extends ServerFlag<infer T> ? T : never;
+};
 
-export const flag = <T>(parse: Parser<T>, fallback: string, help: string): Flag<T> => ({
+export const flag = <T>(parse: Parser<T>, fallback: string, help: string): ServerFlag<T> => ({
   parse,
   fallback,
   help,
@@ -62,7 +64,7 @@ export function* scanArguments(
  * without the credentials of a URL, because a rejected value is printed and logged.
  */
 export function parseValue(
-  { parse }: Flag,
+  { parse }: ServerFlag,
   text: string,
   refusal: (shown: string, error: BadValue) => Error,
 ): unknown {
@@ -74,7 +76,7 @@ export function parseValue(
 }
 
 /** Lists groups of flags for the help, each flag with its default as in etcd's help. `annotate` adds to a flag's text. */
-export function listFlags<F extends Flag>(
+export function listFlags<F extends ServerFlag>(
   groups: Readonly<Record<string, Readonly<Record<string, F>>>>,
   annotate: (name: string, flag: F) => string = () => '',
 ): HelpRow[] {

@@ -13,7 +13,7 @@ import {
 } from '@muster/gateway';
 import { fitHeap, fitHeapEvenly, fitHeapSteeply } from '@muster/process';
 import { HISTORY_LIMITS } from '@muster/registry';
-import { type Flag, flag, misused, type ParsedFlags } from './command-line.ts';
+import { flag, misused, type ParsedFlags, type ServerFlag } from './command-line.ts';
 import {
   BadValue,
   parseBoolean,
@@ -52,7 +52,7 @@ function parseRedisUrl(text: string): string {
 }
 
 /** A limit on things that clients hold open. Its default follows the heap, but a given value is taken as it is. */
-const countFlag = (usual: number, help: string): Flag<number> =>
+const countFlag = (usual: number, help: string): ServerFlag<number> =>
   flag(parsePositive, String(fitHeap(usual)), `${help} The default is lower with a heap under 2 GiB.`);
 
 function parseTokenFiles(text: string): ReadonlyMap<string, string> {

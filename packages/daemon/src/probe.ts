@@ -4,7 +4,7 @@ import { isIP, type LookupFunction } from 'node:net';
 import { type Clock, waitAtMost } from '@muster/base';
 import { isWildcard } from '@muster/contract';
 import { probeGrpc, probeHttp, probeTcp, sharedLookup } from '@muster/probes';
-import type { Probe, ProbeRequest, ProbeResult } from '@muster/registry/health-checks';
+import type { HealthProbe, HealthProbeResult, ProbeRequest } from '@muster/registry/health-checks';
 
 const HEADERS = { 'user-agent': 'muster-health-check' };
 /** As in Kubernetes, certificates are not verified. Instances seldom have one for their address. */
@@ -18,7 +18,7 @@ export function probeWithin(
   isAllowed: (address: string) => boolean,
   clock: Clock,
   lookup: LookupFunction = sharedLookup,
-): Probe {
+): HealthProbe {
   return async (request) => {
     const { host, timeoutMs } = request;
     const found = isIP(host)
@@ -39,7 +39,7 @@ export function probeWithin(
   };
 }
 
-const notProbed = (why: string): ProbeResult => ({ health: 'unknown', reason: `not probed: ${why}` });
+const notProbed = (why: string): HealthProbeResult => ({ health: 'unknown', reason: `not probed: ${why}` });
 
 /** Resolves with the addresses, or with the code of the error. */
 export function resolve(host: string, lookup: LookupFunction): Promise<LookupAddress[] | string> {
@@ -50,7 +50,7 @@ export function resolve(host: string, lookup: LookupFunction): Promise<LookupAdd
   );
 }
 
-async function probeAt(addresses: LookupAddress[], request: ProbeRequest): Promise<ProbeResult> {
+async function probeAt(addresses: LookupAddress[], request: ProbeRequest): Promise<HealthProbeResult> {
   const { host, port, timeoutMs, tls, check } = request;
   const [{ address, family }] = addresses as [LookupAddress];
   // Node expects the answer later, when its socket has listeners for errors.

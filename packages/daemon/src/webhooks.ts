@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { type IncomingMessage, request as plain } from 'node:http';
 import { request as secure } from 'node:https';
 import { orElse } from '@muster/base';
-import { type Delivery, EVENT_TYPES, type Receiver } from '@muster/registry';
+import { EVENT_TYPES, type Receiver, type WebhookDelivery } from '@muster/registry';
 import { BadValue, parseNames } from './flag-values.ts';
 
 type WebhookSettings = {
@@ -74,7 +74,11 @@ export function createReceivers(
 }
 
 /** The body has no `type`, because Mattermost would take that for the type of its post. */
-export function toRequest({ id, text, event }: Delivery, secrets: WebhookSettings['secrets'], nowMs: number) {
+export function toRequest(
+  { id, text, event }: WebhookDelivery,
+  secrets: WebhookSettings['secrets'],
+  nowMs: number,
+) {
   const body = JSON.stringify({ text: escapeForChats(text), timestamp: event.time, data: event });
   const timestamp = Math.floor(nowMs / 1000);
   const sign = (secret: Uint8Array) =>

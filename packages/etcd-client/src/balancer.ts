@@ -3,13 +3,13 @@ import { GrpcCode } from '@muster/contract';
 import { CallFailure, canceled, deadlineExceeded } from './call-failure.ts';
 import type { EndpointChannel } from './channel.ts';
 import { CLIENT_LIMITS } from './limits.ts';
-import type { ConnectOptions } from './options.ts';
+import type { EtcdConnectOptions } from './options.ts';
 
 /**
  * Picks the endpoint for each call. It rotates over the healthy endpoints or, if sticky, keeps one while it is healthy.
  * An endpoint whose latest call failed is used only if no other is connected.
  */
-export class Balancer {
+export class EndpointBalancer {
   readonly #clock: Clock;
   readonly #dialTimeoutMs: number;
   readonly #waitForReady: () => boolean;
@@ -20,7 +20,7 @@ export class Balancer {
   #cursor = 0;
   #closed = false;
 
-  constructor(clock: Clock, options: ConnectOptions, allows: (channel: EndpointChannel) => boolean) {
+  constructor(clock: Clock, options: EtcdConnectOptions, allows: (channel: EndpointChannel) => boolean) {
     this.#allows = allows;
     this.#clock = clock;
     this.#sticky = options.balance === 'sticky';

@@ -1,8 +1,8 @@
 import { type Clock, type Prng, sleep } from '@muster/base';
 import { ERRORS, GrpcCode } from '@muster/contract';
 import type { Method } from '@muster/etcd';
-import type { CallOptions } from '@muster/kv';
-import type { Balancer } from './balancer.ts';
+import type { EtcdCallOptions } from '@muster/kv';
+import type { EndpointBalancer } from './balancer.ts';
 import { CallFailure, canceled, deadlineExceeded } from './call-failure.ts';
 import type { EndpointChannel, Sending } from './channel.ts';
 import { CLIENT_LIMITS } from './limits.ts';
@@ -11,13 +11,13 @@ import { TokenVerifier } from './token-verifier.ts';
 
 /** Sends calls to an available member, and retries them where that is safe. */
 export class CallSender {
-  readonly balancer: Balancer;
+  readonly balancer: EndpointBalancer;
   readonly tokens: TokenProvider;
   readonly clock: Clock;
   readonly prng: Prng;
   readonly verifier: TokenVerifier;
 
-  constructor(balancer: Balancer, tokens: TokenProvider, clock: Clock, prng: Prng) {
+  constructor(balancer: EndpointBalancer, tokens: TokenProvider, clock: Clock, prng: Prng) {
     this.balancer = balancer;
     this.tokens = tokens;
     this.clock = clock;
@@ -26,7 +26,7 @@ export class CallSender {
   }
 
   /** Rejects with a `KvError`. */
-  async unary<Q, A>(method: Method<Q, A>, request: Q, options: CallOptions | undefined): Promise<A> {
+  async unary<Q, A>(method: Method<Q, A>, request: Q, options: EtcdCallOptions | undefined): Promise<A> {
     let goneSinceMs: number | undefined;
     const isUnwanted = () => {
       // As on a member, an `internal` call goes on, because it may belong to the cleanup after a write.
@@ -46,7 +46,7 @@ export class CallSender {
    */
   async attempt<T>(
     repeatable: boolean,
-    options: CallOptions | undefined,
+    options: EtcdCallOptions | undefined,
     call: (channel: EndpointChannel, sending: Sending) => Promise<T>,
   ): Promise<T> {
     const endMs = options?.timeoutMs === undefined ? undefined : this.clock.nowMs() + options.timeoutMs;
@@ -97,7 +97,7 @@ export class CallSender {
     }
   }
 
-  #mayTryAgain(repeatable: boolean, failure: CallFailure, options: CallOptions | undefined): boolean {
+  #mayTryAgain(repeatable: boolean, failure: CallFailure, options: EtcdCallOptions | undefined): boolean {
     // Repeating it for a gateway's client would multiply a flood of logins.
     if (failure.isLoginRefusal && options?.caller !== undefined) return false;
     if (failure.byLearner) return this.balancer.size > 1;
@@ -123,7 +123,7 @@ function recordCallFailure(
   channel: EndpointChannel,
   failure: CallFailure,
   mayRetry: boolean,
-  options: CallOptions = {},
+  options: EtcdCallOptions = {},
 ): void {
   const { caller, timeoutMs = Number.POSITIVE_INFINITY, signal } = options;
   const isLate =

@@ -20,13 +20,13 @@ import {
   isLocal,
   KvError,
 } from '@muster/contract';
-import { type Codec, encode, METHODS, type Method } from '@muster/etcd';
+import { encode, METHODS, type Method, type ProtoCodec } from '@muster/etcd';
 import type { Caller, RangeRequest, ResponseHeader, TxnRequest } from '@muster/kv';
 import { CallFailure, canceled, classifyFailure } from './call-failure.ts';
 import type { CertificateProvider } from './certificate-provider.ts';
-import type { Endpoint } from './endpoint.ts';
+import type { MemberEndpoint } from './endpoint.ts';
 import { CLIENT_LIMITS } from './limits.ts';
-import type { ConnectOptions } from './options.ts';
+import type { EtcdConnectOptions } from './options.ts';
 
 /** grpc-js always sends a server name in its TLS hello, and Node 26 refuses to send an IP address as one. */
 const NO_SERVER_NAME = 'unnamed.muster.invalid';
@@ -68,7 +68,7 @@ export type CallLimiter = <A>(
   send: (sending: Sending) => Promise<A>,
 ) => Promise<A>;
 
-type ChannelSettings = Omit<ConnectOptions, 'endpoints'> & {
+type ChannelSettings = Omit<EtcdConnectOptions, 'endpoints'> & {
   readonly clock: Clock;
   readonly certificates: CertificateProvider;
 };
@@ -79,7 +79,7 @@ type ChannelSettings = Omit<ConnectOptions, 'endpoints'> & {
  */
 type Symptom = 'silence' | 'stall' | 'timeout';
 
-export type ChangeListener = (channel: EndpointChannel, symptom?: Symptom) => void;
+export type ChannelListener = (channel: EndpointChannel, symptom?: Symptom) => void;
 
 /** etcd's own clients send this metadata, and servers count requests by it. */
 const CLIENT_API_VERSION = '3.5';
@@ -92,12 +92,12 @@ const LONG_RESPONSE_BYTES = 16 * 1024;
 
 /** The connection to one member. It reconnects by itself and tracks the member's health. */
 export class EndpointChannel {
-  readonly endpoint: Endpoint;
+  readonly endpoint: MemberEndpoint;
   readonly #client: Client;
   /** Why no password and no token may be sent to this endpoint, if that is so. */
   readonly cleartextRefusal: string | undefined;
   readonly #clock: Clock;
-  readonly #onChange: ChangeListener;
+  readonly #onChange: ChannelListener;
   readonly #onConnection: ChannelSettings['onConnection'];
   readonly #limiter: CallLimiter | undefined;
   /** How often the reads have been abandoned. */
@@ -116,7 +116,7 @@ export class EndpointChannel {
   #progress = 0;
   #hasEpoch = false;
 
-  constructor(endpoint: Endpoint, settings: ChannelSettings, onChange: ChangeListener) {
+  constructor(endpoint: MemberEndpoint, settings: ChannelSettings, onChange: ChannelListener) {
     this.endpoint = endpoint;
     const isExposed = !endpoint.secure && endpoint.host !== undefined && !isLocal(endpoint.host);
     if (isExposed && !settings.allowCleartextPassword)
@@ -397,10 +397,10 @@ function needsLeader<Q, A>(method: Method<Q, A>, request: Q): boolean {
  * Decodes one call's responses. A Muster server sends its epoch as metadata, which is copied into each response header.
  */
 class ResponseDecoder<A> {
-  readonly #codec: Codec<A>;
+  readonly #codec: ProtoCodec<A>;
   #epoch: string | undefined;
 
-  constructor(codec: Codec<A>) {
+  constructor(codec: ProtoCodec<A>) {
     this.#codec = codec;
   }
 

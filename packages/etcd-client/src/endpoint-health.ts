@@ -4,7 +4,7 @@ import { METHODS, type WatchMessage } from '@muster/etcd';
 import type { ResponseHeader } from '@muster/kv';
 import { classifyFailure } from './call-failure.ts';
 import { asFailure, recordFailure } from './call-sender.ts';
-import { type ChangeListener, type EndpointChannel, PROBE } from './channel.ts';
+import { type ChannelListener, type EndpointChannel, PROBE } from './channel.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import { probe, StallDetector } from './stall-detector.ts';
 
@@ -90,7 +90,7 @@ export class EndpointHealthChecker {
   }
 
   /** Call this whenever a connection or an endpoint's health has changed, or may have. */
-  readonly notice: ChangeListener = (channel, symptom) => {
+  readonly notice: ChannelListener = (channel, symptom) => {
     const known = this.#known.get(channel);
     if (known && symptom === 'silence') void this.#checkSilent(channel, known);
     if (known && symptom === 'timeout') void probeMember(channel, known);

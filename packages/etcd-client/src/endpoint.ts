@@ -1,7 +1,7 @@
 import { withDefaultHost, withoutBrackets } from '@muster/base';
 
 /** The address of a member. */
-export type Endpoint = {
+export type MemberEndpoint = {
   /** The URL as it was given. It identifies the connection. */
   readonly url: string;
   /** The address in the form that grpc-js dials. */
@@ -20,7 +20,7 @@ export const isSecure = (url: string): boolean => /^(https|unixs):/.test(url);
  * Parses `http://host:port` or `host:port` (plain), `https://host:port` (TLS), and `unix:path` or `unixs:path` (Unix
  * sockets). Throws a `TypeError` for anything else.
  */
-export function parseEndpoint(url: string): Endpoint {
+export function parseEndpoint(url: string): MemberEndpoint {
   const unix = /^unix(s?):(?:\/\/)?(.+)$/.exec(url);
   if (unix) return { url, target: `unix:${unix[2]}`, secure: unix[1] === 's' };
   const address = withDefaultHost(url);

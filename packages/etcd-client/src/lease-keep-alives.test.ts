@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { EventEmitter } from 'node:events';
 import { test } from 'node:test';
 import { ManualClock } from '@muster/base/testing';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import { startGrpc } from '../../etcd/test/grpc-harness.ts';
 import { KeepAlives } from './lease-keep-alives.ts';
 import { CLIENT_LIMITS, type ClientCounts } from './limits.ts';
@@ -21,7 +21,7 @@ function connectSilentMember(counts?: ClientCounts) {
     unary: async () => ({ ttlSeconds: 7 }),
     awaitRenewal: (answer: unknown) => answer,
   };
-  const attempt = (_: boolean, options: CallOptions, call: (...args: unknown[]) => unknown) =>
+  const attempt = (_: boolean, options: EtcdCallOptions, call: (...args: unknown[]) => unknown) =>
     call(channel, options);
   return { keepAlives: new KeepAlives({ clock: new ManualClock(), attempt } as never, counts), streams };
 }

@@ -2,7 +2,7 @@ import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
 import { type Clock, IntegerMap, type Timer } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import { METHODS } from '@muster/etcd';
-import type { CallOptions, WithHeader } from '@muster/kv';
+import type { EtcdCallOptions, WithHeader } from '@muster/kv';
 import {
   CallFailure,
   canceled,
@@ -34,7 +34,7 @@ export class KeepAlives {
   }
 
   /** Renews a lease once. The response for an unknown lease has `ttlSeconds` 0. */
-  renew(id: bigint, options: CallOptions | undefined): Promise<Renewal> {
+  renew(id: bigint, options: EtcdCallOptions | undefined): Promise<Renewal> {
     return this.#sender.attempt(METHODS.leaseKeepAlive.repeatable({ id }), options, (channel, sending) =>
       this.#renewOn(channel, id, sending),
     );

@@ -1,5 +1,5 @@
 import type { Clock, Log, Prng } from '@muster/base';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import type { CallLimiter } from './channel.ts';
 import type { ClientCounts } from './limits.ts';
 
@@ -20,7 +20,7 @@ export type ClientTls = {
 export type ClientCredentials =
   { readonly name: string; readonly password: string } | { readonly token: string };
 
-export type ConnectOptions = {
+export type EtcdConnectOptions = {
   /** At least one address, as `http://host:port`, `https://host:port` or `host:port`. */
   readonly endpoints: readonly string[];
   /** Used for `https` endpoints. */
@@ -30,7 +30,7 @@ export type ConnectOptions = {
   /** Permits passwords and tokens for other hosts without TLS. Otherwise one in `credentials` is a `TypeError`, and one in a call `BAD_REQUEST`. */
   readonly allowCleartextPassword?: boolean;
   /** Each call without a token of its own waits for this, and fails if it rejects with a `KvError`. */
-  readonly checkOwnLogin?: ((options: CallOptions | undefined) => Promise<void>) | undefined;
+  readonly checkOwnLogin?: ((options: EtcdCallOptions | undefined) => Promise<void>) | undefined;
   /**
    * `round-robin`, the default, spreads calls over all members, as etcd's own clients do. `sticky` keeps one member
    * while it is healthy, so that new watches and serializable reads see the client's earlier writes.

@@ -3,29 +3,29 @@
 import { equalBytes, sleep } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { METHOD_ROWS, type Method } from '@muster/etcd';
-import type { CallOptions, ConcurrencyApi, EtcdApi } from '@muster/kv';
+import type { ConcurrencyApi, EtcdApi, EtcdCallOptions } from '@muster/kv';
 import type { CallSender } from './call-sender.ts';
 import type { KeepAlives } from './lease-keep-alives.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import { streamed } from './server-stream.ts';
-import type { WatchClient } from './watch-client.ts';
+import type { RemoteWatches } from './watch-client.ts';
 
 /** Builds one function per row of the table. Bidirectional streams are left to the caller. */
 function createCalls<Api>(sender: CallSender, servedBy: Method['servedBy']): Api {
   const calls: Record<string, unknown> = {};
   for (const [name, method] of METHOD_ROWS) {
     if (method.servedBy !== servedBy || method.type === 'bidi_stream') continue;
-    const call = (request: unknown = {}, options?: CallOptions) =>
+    const call = (request: unknown = {}, options?: EtcdCallOptions) =>
       method.type === 'unary'
         ? sender.unary(method, request, options)
         : streamed(sender, method, request, options);
-    calls[name] = method.takesRequest ? call : (options?: CallOptions) => call({}, options);
+    calls[name] = method.takesRequest ? call : (options?: EtcdCallOptions) => call({}, options);
   }
   return calls as Api;
 }
 
 /** Calls that concern a single member, such as `status`, go to whichever member the balancer picks. */
-export function remoteApi(sender: CallSender, watches: WatchClient, keepAlives: KeepAlives): EtcdApi {
+export function remoteApi(sender: CallSender, watches: RemoteWatches, keepAlives: KeepAlives): EtcdApi {
   const calls = createCalls<Omit<EtcdApi, 'watch' | 'leaseKeepAlive'>>(sender, 'api');
   return {
     ...calls,

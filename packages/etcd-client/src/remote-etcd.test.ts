@@ -13,7 +13,7 @@ import { encode, METHODS, NO_HEADER } from '@muster/etcd';
 import { stressTimeLimit } from '../../../test/support/stress.ts';
 import { classifyFailure, fromGrpcStatus } from './call-failure.ts';
 import { parseEndpoint } from './endpoint.ts';
-import type { ConnectOptions } from './options.ts';
+import type { EtcdConnectOptions } from './options.ts';
 import { connectEtcd, type RemoteEtcd } from './remote-etcd.ts';
 import { reportsProgressReliably } from './watch-client.ts';
 
@@ -80,7 +80,7 @@ test('a request that the server will not decode is a bad request, and no fault o
 async function serve(
   path: string,
   answers: (ServiceError | Buffer | undefined)[],
-  options: Partial<ConnectOptions> = {},
+  options: Partial<EtcdConnectOptions> = {},
 ) {
   const calls: string[] = [];
   const server = new Server();

@@ -1,8 +1,8 @@
 import { type Clock, Prng, type Timer } from '@muster/base';
 import { METHODS, type RangePart } from '@muster/etcd';
-import type { CallOptions, ConcurrencyApi, EtcdApi, RangeRequest } from '@muster/kv';
+import type { ConcurrencyApi, EtcdApi, EtcdCallOptions, RangeRequest } from '@muster/kv';
 import { nodeClock } from '@muster/process';
-import { Balancer } from './balancer.ts';
+import { EndpointBalancer } from './balancer.ts';
 import { CallSender } from './call-sender.ts';
 import { CertificateProvider } from './certificate-provider.ts';
 import { EndpointChannel } from './channel.ts';
@@ -10,14 +10,14 @@ import { isSecure, parseEndpoint } from './endpoint.ts';
 import { EndpointHealthChecker, refusedConnections } from './endpoint-health.ts';
 import { isGrpcProxy } from './grpc-proxy.ts';
 import { KeepAlives } from './lease-keep-alives.ts';
-import type { ClientTls, ConnectOptions } from './options.ts';
+import type { ClientTls, EtcdConnectOptions } from './options.ts';
 import { remoteApi, remoteConcurrency } from './remote-api.ts';
 import { streamed } from './server-stream.ts';
 import { TokenProvider } from './token-provider.ts';
-import { WatchClient } from './watch-client.ts';
+import { RemoteWatches } from './watch-client.ts';
 
 type Access = {
-  readonly balancer: Balancer;
+  readonly balancer: EndpointBalancer;
   readonly sender: CallSender;
   readonly api: EtcdApi;
   close(): void;
@@ -27,7 +27,7 @@ type Access = {
  * Creates a gRPC client of any etcd v3 cluster. It connects in the background, and the first calls wait for that.
  * Throws a `TypeError` for a malformed endpoint, and OpenSSL's error for invalid certificates.
  */
-export function connectEtcd(options: ConnectOptions): RemoteEtcd {
+export function connectEtcd(options: EtcdConnectOptions): RemoteEtcd {
   return new RemoteEtcd(options);
 }
 
@@ -35,7 +35,7 @@ export function connectEtcd(options: ConnectOptions): RemoteEtcd {
 export class RemoteEtcd {
   readonly api: EtcdApi;
   readonly concurrency: ConcurrencyApi;
-  readonly #options: ConnectOptions;
+  readonly #options: EtcdConnectOptions;
   readonly #clock: Clock;
   readonly #prng: Prng;
   readonly #certificates: CertificateProvider;
@@ -47,7 +47,7 @@ export class RemoteEtcd {
   #syncTimer: Timer | undefined;
   #closed = false;
 
-  constructor(options: ConnectOptions) {
+  constructor(options: EtcdConnectOptions) {
     this.#options = options;
     this.#clock = options.clock ?? nodeClock;
     this.#prng = options.prng ?? new Prng(crypto.randomUUID());
@@ -86,7 +86,7 @@ export class RemoteEtcd {
   }
 
   /** Streams a range's result in parts; only the last has a header. etcd has this call since 3.7. */
-  rangeStream(request: RangeRequest, options?: CallOptions): AsyncIterable<RangePart> {
+  rangeStream(request: RangeRequest, options?: EtcdCallOptions): AsyncIterable<RangePart> {
     return streamed(this.#main.sender, METHODS.rangeStream, request, options);
   }
 
@@ -158,10 +158,10 @@ export class RemoteEtcd {
 
   #createAccess(allows: (channel: EndpointChannel) => boolean): Access {
     const isUsable = (channel: EndpointChannel) => allows(channel) && !this.#isRefused(channel);
-    const balancer = new Balancer(this.#clock, this.#options, isUsable);
+    const balancer = new EndpointBalancer(this.#clock, this.#options, isUsable);
     const tokens = new TokenProvider(balancer, this.#options, this.#clock);
     const sender = new CallSender(balancer, tokens, this.#clock, this.#prng);
-    const watches = new WatchClient(sender, this.#options);
+    const watches = new RemoteWatches(sender, this.#options);
     const keepAlives = new KeepAlives(sender, this.#options.counts);
     return {
       balancer,

@@ -2,7 +2,7 @@ import type { BudgetShare, MemoryBudget } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import { formatEpoch } from '@muster/contract';
 import type {
-  CallOptions,
+  EtcdCallOptions,
   Event,
   ResponseHeader,
   WatchHandle,
@@ -59,7 +59,7 @@ export function countBytes(response: WatchResponse): number {
  */
 export class RemoteWatch implements WatchHandle {
   readonly request: WatchRequest;
-  readonly options: CallOptions | undefined;
+  readonly options: EtcdCallOptions | undefined;
   readonly #sink: WatchSink;
   readonly #owner: WatchOwner;
   readonly #clock: Clock;
@@ -91,7 +91,7 @@ export class RemoteWatch implements WatchHandle {
   constructor(
     request: WatchRequest,
     sink: WatchSink,
-    options: CallOptions | undefined,
+    options: EtcdCallOptions | undefined,
     owner: WatchOwner,
     clock: Clock,
   ) {

@@ -1,7 +1,7 @@
 import type { ClientReadableStream, ServiceError } from '@grpc/grpc-js';
 import { onAbort } from '@muster/base';
 import type { Method } from '@muster/etcd';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import { classifyFailure } from './call-failure.ts';
 import type { CallSender } from './call-sender.ts';
 
@@ -13,7 +13,7 @@ export async function* streamed<Q, T>(
   sender: CallSender,
   method: Method<Q, T>,
   request: Q,
-  options: CallOptions | undefined,
+  options: EtcdCallOptions | undefined,
 ): AsyncGenerator<T, void, undefined> {
   let stream: ClientReadableStream<T> | undefined;
   const stopListening = onAbort(options?.signal, () => stream?.cancel());

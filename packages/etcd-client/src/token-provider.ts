@@ -1,12 +1,12 @@
 import type { Clock } from '@muster/base';
 import { ERRORS, GrpcCode, type KvError } from '@muster/contract';
 import { METHODS } from '@muster/etcd';
-import type { CallOptions } from '@muster/kv';
-import type { Balancer } from './balancer.ts';
+import type { EtcdCallOptions } from '@muster/kv';
+import type { EndpointBalancer } from './balancer.ts';
 import { CallFailure } from './call-failure.ts';
 import type { EndpointChannel } from './channel.ts';
 import { CLIENT_LIMITS } from './limits.ts';
-import type { ClientCredentials, ConnectOptions } from './options.ts';
+import type { ClientCredentials, EtcdConnectOptions } from './options.ts';
 
 /** These errors mean that the client needs a new token. */
 const RENEW = new Set<string>([
@@ -40,17 +40,21 @@ type UserCredentials = Extract<ClientCredentials, { readonly password: string }>
 
 /** Chooses each call's token: the caller's own, or else that of the configured user, who logs in when needed. */
 export class TokenProvider {
-  readonly #balancer: Balancer;
+  readonly #balancer: EndpointBalancer;
   readonly #credentials: ClientCredentials | undefined;
   readonly #clock: Clock;
   readonly #hasCertificate: boolean;
-  readonly #checkOwnLogin: ConnectOptions['checkOwnLogin'];
+  readonly #checkOwnLogin: EtcdConnectOptions['checkOwnLogin'];
   #token: string | undefined;
   /** The last refused login. Until `untilMs` its error is rethrown instead of trying again. */
   #refusal: { readonly failure: CallFailure; readonly untilMs: number } | undefined;
   #getting: Promise<string> | undefined;
 
-  constructor(balancer: Balancer, { credentials, tls, checkOwnLogin }: ConnectOptions, clock: Clock) {
+  constructor(
+    balancer: EndpointBalancer,
+    { credentials, tls, checkOwnLogin }: EtcdConnectOptions,
+    clock: Clock,
+  ) {
     this.#checkOwnLogin = checkOwnLogin;
     this.#hasCertificate = tls?.cert !== undefined;
     this.#clock = clock;
@@ -59,7 +63,7 @@ export class TokenProvider {
   }
 
   /** Returns the token to send, if any. Rejects with a `CallFailure`. */
-  async get(options: CallOptions | undefined): Promise<string | undefined> {
+  async get(options: EtcdCallOptions | undefined): Promise<string | undefined> {
     if (options?.token) {
       const refusal = this.#balancer.channels.find((channel) => channel.cleartextRefusal)?.cleartextRefusal;
       if (refusal) throw new CallFailure(GrpcCode.INVALID_ARGUMENT, refusal, true);
@@ -82,7 +86,7 @@ export class TokenProvider {
 
   /** Returns whether a new token could help after `token` has failed. It cannot if the caller supplied the token. */
   renewable(
-    options: CallOptions | undefined,
+    options: EtcdCallOptions | undefined,
     failure: { readonly message: string },
     token: string | undefined,
   ): boolean {

@@ -10,12 +10,12 @@ import type { WatchRequest } from '@muster/kv';
 import { DEFAULT_WATCH_LIMITS } from '../../kv/src/watch/watch-limits.ts';
 import type { EndpointChannel } from './channel.ts';
 import { CLIENT_LIMITS } from './limits.ts';
-import type { ConnectOptions } from './options.ts';
+import type { EtcdConnectOptions } from './options.ts';
 import { SharedWatchStream } from './shared-watch-stream.ts';
-import { WatchClient } from './watch-client.ts';
+import { RemoteWatches } from './watch-client.ts';
 
 /** A client whose server answers only through `streams`. `ends` collects the reasons of the watches that have ended. */
-function silentClient(limiter = new Limiter({}), options: Partial<ConnectOptions> = {}) {
+function silentClient(limiter = new Limiter({}), options: Partial<EtcdConnectOptions> = {}) {
   const clock = new ManualClock();
   const streams: (EventEmitter & { readonly sent: WatchStreamRequest[] })[] = [];
   const duplex = () => {
@@ -41,7 +41,7 @@ function silentClient(limiter = new Limiter({}), options: Partial<ConnectOptions
     verifier: { before() {} },
     tokens: { get: () => undefined, renewable: () => false },
   };
-  const client = new WatchClient(sender as never, options);
+  const client = new RemoteWatches(sender as never, options);
   const ends: string[] = [];
   const key = utf8('k');
   const watch = (address: string, token?: string, request: WatchRequest = { key }) =>

@@ -2,13 +2,13 @@ import { abortedWhen, FairQueue, keyCharge, LIMITS, Limiter, MemoryBudget } from
 import { backoffDelayMs, sleep, type Timer } from '@muster/base';
 import { ERRORS, GrpcCode } from '@muster/contract';
 import { METHODS, NO_HEADER, type WatchMessage } from '@muster/etcd';
-import type { Caller, CallOptions, WatchHandle, WatchRequest, WatchSink } from '@muster/kv';
+import type { Caller, EtcdCallOptions, WatchHandle, WatchRequest, WatchSink } from '@muster/kv';
 import { CallFailure } from './call-failure.ts';
 import { asFailure, type CallSender, recordFailure } from './call-sender.ts';
 import type { EndpointChannel, Sending } from './channel.ts';
 import { sparesCrowdedRange } from './crowded-ranges.ts';
 import { CLIENT_LIMITS } from './limits.ts';
-import type { ConnectOptions } from './options.ts';
+import type { EtcdConnectOptions } from './options.ts';
 import { RemoteWatch, type WatchOwner } from './remote-watch.ts';
 import { SharedWatchStream } from './shared-watch-stream.ts';
 import { WatchCoalescer, type WatchStreams } from './watch-coalescer.ts';
@@ -17,9 +17,9 @@ const NO_LEADER = new CallFailure(GrpcCode.UNAVAILABLE, ERRORS.NO_LEADER.text);
 const REOPEN = { firstMs: CLIENT_LIMITS.watchReopenFirstMs, maxMs: CLIENT_LIMITS.watchReopenMaxMs };
 
 /** Manages all watches on a remote cluster. Watches with the same metadata share streams. */
-export class WatchClient {
+export class RemoteWatches {
   readonly sender: CallSender;
-  readonly settings: Partial<ConnectOptions>;
+  readonly settings: Partial<EtcdConnectOptions>;
   readonly spares: (watch: RemoteWatch) => boolean;
   readonly budget = new MemoryBudget(CLIENT_LIMITS.heldBytesTotal);
   readonly watchLimiter: Limiter;
@@ -29,7 +29,7 @@ export class WatchClient {
   readonly #groupLimiter: Limiter;
   #unshared = 0;
 
-  constructor(sender: CallSender, settings: Partial<ConnectOptions>) {
+  constructor(sender: CallSender, settings: Partial<EtcdConnectOptions>) {
     const { clock } = sender;
     const { counts = CLIENT_LIMITS } = settings;
     this.sender = sender;
@@ -40,7 +40,7 @@ export class WatchClient {
     this.#groupLimiter = new Limiter({ ...LIMITS.upstreamTokens, capacity: counts.streamGroups }, clock);
   }
 
-  watch(request: WatchRequest, sink: WatchSink, options: CallOptions | undefined): WatchHandle {
+  watch(request: WatchRequest, sink: WatchSink, options: EtcdCallOptions | undefined): WatchHandle {
     const key = this.#groupKey(request, options);
     let group = this.#groups.get(key);
     const address = options?.caller?.address;
@@ -68,7 +68,7 @@ export class WatchClient {
    * A server ends the whole stream when a message is too large, so a watch with a very long range shares with no other.
    * So does a member whose memory is full, and a range that counts against it shares only within its address.
    */
-  #groupKey({ key, rangeEnd }: WatchRequest, options: CallOptions | undefined): string {
+  #groupKey({ key, rangeEnd }: WatchRequest, options: EtcdCallOptions | undefined): string {
     const bytes = key.length + (rangeEnd?.length ?? 0);
     if (bytes > CLIENT_LIMITS.sharedWatchRangeBytes) return `unshared ${this.#unshared++}`;
     const owner = keyCharge(bytes) > 0 ? (options?.caller?.address ?? '') : '*';
@@ -76,7 +76,7 @@ export class WatchClient {
     return JSON.stringify([owner, requireLeader, calls, impersonate, token]);
   }
 
-  #refuse(request: WatchRequest, sink: WatchSink, options: CallOptions | undefined): WatchHandle {
+  #refuse(request: WatchRequest, sink: WatchSink, options: EtcdCallOptions | undefined): WatchHandle {
     const nobody: WatchOwner = {
       budget: this.budget,
       attach() {},
@@ -95,8 +95,8 @@ export class WatchClient {
 class WatchGroup implements WatchOwner, WatchStreams {
   readonly budget: MemoryBudget;
   readonly #sender: CallSender;
-  readonly #client: WatchClient;
-  readonly #options: CallOptions;
+  readonly #client: RemoteWatches;
+  readonly #options: EtcdCallOptions;
   /** The client whose permits open the streams. Without a token there is none, because the group is everybody's. */
   readonly #opener: Caller | undefined;
   readonly #onEmpty: () => void;
@@ -116,7 +116,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
   #lostMs: number | undefined;
   #timer: Timer | undefined;
 
-  constructor(client: WatchClient, options: CallOptions | undefined, onEmpty: () => void) {
+  constructor(client: RemoteWatches, options: EtcdCallOptions | undefined, onEmpty: () => void) {
     this.#client = client;
     this.#sender = client.sender;
     this.budget = client.budget;
@@ -135,7 +135,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
     this.#onEmpty = onEmpty;
   }
 
-  watch(request: WatchRequest, sink: WatchSink, options: CallOptions | undefined): RemoteWatch {
+  watch(request: WatchRequest, sink: WatchSink, options: EtcdCallOptions | undefined): RemoteWatch {
     const watch = new RemoteWatch(request, sink, options, this, this.#sender.clock);
     this.#all.set(watch, undefined);
     this.#client.watchLimiter.take(options?.caller?.address);

@@ -17,11 +17,11 @@ export {
   tooManyRequests,
   transportClosing,
 } from './messages/status.ts';
-export { type Codec, encode, encodeFramed } from './protobuf/codec.ts';
+export { encode, encodeFramed, type ProtoCodec } from './protobuf/codec.ts';
 export { NO_HEADER } from './protobuf/header.ts';
 export type { RangePart } from './protobuf/kv-responses.ts';
 export type { WatchMessage, WatchStreamRequest } from './protobuf/watch.ts';
-export { createRoutes, type Route, type StreamRoute, type UnaryRoute } from './routes.ts';
+export { createRoutes, type RpcRoute, type StreamRoute, type UnaryRoute } from './routes.ts';
 export { JSON_LINES } from './rpc/encoding.ts';
 export { type GrpcMethod, METHOD_ROWS, METHODS, type Method } from './rpc/methods.ts';
 export type { GrpcObserver } from './rpc/observer.ts';

@@ -2,8 +2,8 @@
 import { LIMITS, Limiter } from '@muster/admission';
 import { assert } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { CallOptions, RangeRequest } from '@muster/kv';
-import type { Encoding } from './rpc/encoding.ts';
+import type { EtcdCallOptions, RangeRequest } from '@muster/kv';
+import type { RpcEncoding } from './rpc/encoding.ts';
 import { METHOD_ROWS, type Method, type MethodName } from './rpc/methods.ts';
 import { KeepAliveSession } from './streams/keep-alive-session.ts';
 import { rangeInParts } from './streams/range-stream.ts';
@@ -15,7 +15,7 @@ export type UnaryRoute = {
   readonly type: 'unary';
   readonly method: Method;
   /** Takes and returns decoded messages. Pass a rejection to `toGrpcStatus`. */
-  call(request: unknown, options: CallOptions): Promise<unknown>;
+  call(request: unknown, options: EtcdCallOptions): Promise<unknown>;
 };
 
 export type StreamRoute<In, Out, Row = Method> = {
@@ -24,16 +24,16 @@ export type StreamRoute<In, Out, Row = Method> = {
   open(stream: CallStream<Out>): StreamSession<In>;
 };
 
-export type Route<In, Out> = UnaryRoute | StreamRoute<In, Out>;
+export type RpcRoute<In, Out> = UnaryRoute | StreamRoute<In, Out>;
 
-type Call<Result = unknown> = (request: unknown, options: CallOptions) => Result;
+type Call<Result = unknown> = (request: unknown, options: EtcdCallOptions) => Result;
 
 /** Returns a route for each method that the store serves. `overrides` replace functions of the store. */
 export function createRoutes<In, Out>(
   backend: Backend,
-  encoding: Encoding<In, Out>,
+  encoding: RpcEncoding<In, Out>,
   overrides: Partial<Record<MethodName, Call>> = {},
-): Route<In, Out>[] {
+): RpcRoute<In, Out>[] {
   const renewals = new Limiter(LIMITS.streamRenewals, backend.clock);
   return METHOD_ROWS.filter(([, { servedBy }]) => servedBy !== 'transport').map(([name, method]) => {
     const streaming = (open: StreamRoute<In, Out>['open']) => ({ type: 'stream', method, open }) as const;
@@ -62,7 +62,7 @@ function bind({ api, concurrency }: Backend, name: MethodName, method: Method): 
 function unaryRoute(
   method: Method,
   call: UnaryRoute['call'],
-  encoding: Encoding<unknown, unknown>,
+  encoding: RpcEncoding<unknown, unknown>,
 ): UnaryRoute {
   if (method.servedBy !== 'concurrency') return { type: 'unary', method, call };
   const reject = (thrown: unknown) =>

@@ -7,7 +7,7 @@ import {
 } from 'node:http2';
 import { MemoryBudget } from '@muster/admission';
 import type { Clock } from '@muster/base';
-import { type Codec, encodeFramed, type GrpcObserver, type Method } from '@muster/etcd';
+import { encodeFramed, type GrpcObserver, type Method, type ProtoCodec } from '@muster/etcd';
 import { ClientPort, ConnectionLimiter } from '@muster/http-server';
 import { type ConcurrencyApi, createConcurrency } from '@muster/kv';
 import { NodeClock } from '@muster/process';
@@ -134,12 +134,12 @@ export class RawCall {
     });
   }
 
-  send<T>(codec: Codec<T>, value: T): void {
+  send<T>(codec: ProtoCodec<T>, value: T): void {
     this.stream.write(encodeFramed(codec, value));
   }
 
   /** The next message of the answer. */
-  async next<T>(codec: Codec<T>): Promise<T> {
+  async next<T>(codec: ProtoCodec<T>): Promise<T> {
     for (;;) {
       const length = this.#body.length < 5 ? undefined : this.#body.readUInt32BE(1);
       if (length !== undefined && this.#body.length >= 5 + length) {

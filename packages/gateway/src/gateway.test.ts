@@ -5,7 +5,7 @@ import { connect } from 'node:net';
 import { afterEach, test } from 'node:test';
 import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
-import type { CallOptions, RangeRequest } from '@muster/kv';
+import type { EtcdCallOptions, RangeRequest } from '@muster/kv';
 import { WebSocket } from 'ws';
 import { RealClock } from '../../../test/support/real-clock.ts';
 import { until } from '../../../test/support/until.ts';
@@ -126,7 +126,7 @@ test('a watch over fetch: lines as they come, and an end when its reader goes', 
 test('all requests on one HTTP/2 connection are scheduled as one client', async () => {
   const connections = new Set<unknown>();
   class Api extends StoreApi {
-    override range(request: RangeRequest, options?: CallOptions): ReturnType<StoreApi['range']> {
+    override range(request: RangeRequest, options?: EtcdCallOptions): ReturnType<StoreApi['range']> {
       connections.add(options?.caller?.connection);
       return super.range(request);
     }
@@ -155,7 +155,7 @@ test('all requests on one HTTP/2 connection are scheduled as one client', async 
 test('health checks do not queue with the snapshots of watches', async () => {
   const connections = new Set<unknown>();
   class Api extends StoreApi {
-    override range(request: RangeRequest, options?: CallOptions): ReturnType<StoreApi['range']> {
+    override range(request: RangeRequest, options?: EtcdCallOptions): ReturnType<StoreApi['range']> {
       connections.add(options?.caller?.connection);
       return super.range(request);
     }

@@ -8,7 +8,7 @@ import type { ConcurrencyApi } from '@muster/kv';
 import { Hono } from 'hono';
 import { getEtcdCors, NOT_EMBEDDED, preflightHeaders } from './http/cors.ts';
 import { abortOnError, withErrorBoundary } from './http/error-boundary.ts';
-import type { FastPathResponder, RequestHead } from './http/exchange.ts';
+import type { FastPathResponder, IncomingHead } from './http/exchange.ts';
 import { honoListener } from './http/invalid-host.ts';
 import { getRequestHead, nodeEnv } from './http/node-bindings.ts';
 import { OpenRequests } from './http/open-requests.ts';
@@ -65,7 +65,7 @@ export type Gateway = {
   /** Puts the limits of `listener` on pipelined requests, bodies and unread responses around that of another port. */
   readonly guard: (other: Gateway['listener']) => Gateway['listener'];
   /** Serves a request whose body is at hand, if it is an ordinary call under `/v1` or `/v3`. Otherwise it returns false. */
-  readonly fastPath: (req: RequestHead, body: Buffer, res: FastPathResponder) => boolean;
+  readonly fastPath: (req: IncomingHead, body: Buffer, res: FastPathResponder) => boolean;
   /** Handles Node's `upgrade` event. */
   readonly upgrade: (req: IncomingMessage, socket: Duplex, head: Buffer) => void;
   /** Implements Node's `shouldUpgradeCallback`. */

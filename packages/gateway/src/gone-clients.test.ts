@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { KvError } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import { WebSocket } from 'ws';
 import { RealClock } from '../../../test/support/real-clock.ts';
 import { until } from '../../../test/support/until.ts';
@@ -39,12 +39,15 @@ for (const [kind, open] of Object.entries(CLIENTS)) {
       answer.reject(new KvError('CANCELED'));
       return server.stop();
     });
-    const asked = Promise.withResolvers<CallOptions>();
-    const wait = (options: CallOptions) => {
+    const asked = Promise.withResolvers<EtcdCallOptions>();
+    const wait = (options: EtcdCallOptions) => {
       asked.resolve(options);
       return answer.promise;
     };
-    Object.assign(api, { status: wait, leaseKeepAlive: (_: unknown, options: CallOptions) => wait(options) });
+    Object.assign(api, {
+      status: wait,
+      leaseKeepAlive: (_: unknown, options: EtcdCallOptions) => wait(options),
+    });
     const abandon = await open(server.port);
     const { caller } = await asked.promise;
     const wasOver = caller?.aborted;

@@ -1,12 +1,12 @@
 export type { GrpcMethod } from '@muster/etcd';
 export { createGateway, type Gateway, type GatewayOptions } from './gateway.ts';
 // The packed declarations of `assembleServer` need these types.
-export type { FastPathResponder, RequestHead, Responder } from './http/exchange.ts';
+export type { FastPathResponder, IncomingHead, Responder } from './http/exchange.ts';
 export { listensOnLoopback, normalOrigin, OriginPolicy } from './http/origin-policy.ts';
 export type { Accounts } from './identity/accounts.ts';
 export { Identities } from './identity/identities.ts';
 export { acceptIdentities, actAs } from './identity/identity-api.ts';
-export type { KeyOptions } from './identity/issuer-keys.ts';
+export type { IssuerKeyOptions } from './identity/issuer-keys.ts';
 export { createRegistrants } from './identity/registrants.ts';
 export { defaultClientBytes } from './limits/default-memory-budget.ts';
 export { DEFAULT_LIMITS, type GatewayLimits, gatewayLimits } from './limits/gateway-limits.ts';
@@ -16,7 +16,7 @@ export type { VersionInfo } from './ops/routes.ts';
 export type { StaticFile } from './ops/static-file.ts';
 export { openRatePolicy } from './rate/rate-policy.ts';
 export { isRedisUrl } from './rate/redis-url.ts';
-export type { FoundIssuer, Issuer, Issuers } from './tokens/issuers.ts';
+export type { FoundIssuer, Issuers, TokenIssuer } from './tokens/issuers.ts';
 export { reviewWatches } from './tokens/reviewed-watches.ts';
 export { createScopedTokens, withScopedRecipes } from './tokens/scoped-api.ts';
 export { createV1, type V1, type V1Deps } from './v1/index.ts';

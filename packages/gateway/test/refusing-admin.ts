@@ -1,10 +1,10 @@
 import { KvError } from '@muster/contract';
-import type { AdminApi, AuthApi } from '@muster/kv';
+import type { AdminApi, EtcdAuthApi } from '@muster/kv';
 
 const refused = (..._: readonly unknown[]): Promise<never> => Promise.reject(new KvError('UNIMPLEMENTED'));
 
 /** The calls that a store without a cluster and without users cannot answer. */
-export class RefusingAdmin implements AuthApi, AdminApi {
+export class RefusingAdmin implements EtcdAuthApi, AdminApi {
   authEnable = refused;
   authDisable = refused;
   authStatus = refused;

@@ -1,5 +1,5 @@
 import { KvError } from '@muster/contract';
-import type { CallOptions, EtcdApi } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions } from '@muster/kv';
 
 /** Where a call's options stand when they are not its second argument. */
 const OPTIONS_AT: Readonly<Record<string, number>> = {
@@ -22,7 +22,7 @@ const READS = new Set(['range', 'status', 'memberList', 'leaseLeases', 'leaseTim
  * server's own needs one. `seen` counts the calls by token.
  */
 export function tokenApi(api: EtcdApi, seen = new Map<string, number>()): EtcdApi {
-  const refusal = (name: string, options: CallOptions | undefined): KvError | undefined => {
+  const refusal = (name: string, options: EtcdCallOptions | undefined): KvError | undefined => {
     if (options?.internal) return undefined;
     const token = options?.token;
     if (token === undefined || token === '') return new KvError('USER_EMPTY');
@@ -38,7 +38,7 @@ export function tokenApi(api: EtcdApi, seen = new Map<string, number>()): EtcdAp
       return (...args: unknown[]): unknown => {
         if (name === 'authenticate')
           return authenticate(args[0] as { name: string; password: string }, target);
-        const refused = refusal(name, args[OPTIONS_AT[name] ?? 1] as CallOptions | undefined);
+        const refused = refusal(name, args[OPTIONS_AT[name] ?? 1] as EtcdCallOptions | undefined);
         if (refused === undefined) return Reflect.apply(member, target, args);
         if (name !== 'watch') return Promise.reject(refused);
         const sink = args[1] as Parameters<EtcdApi['watch']>[1];

@@ -10,7 +10,7 @@ type Listener = Parameters<ReturnType<Channel['createCall']>['start']>[1];
 export type TrackedAttempt = ReturnType<LowLevelView['track']>;
 
 /** All copies of a call's metadata share these options. */
-export type CallOptions = MetadataOptions & {
+export type CallMetadataOptions = MetadataOptions & {
   path?: string;
   /** The policy sets this. It changes the response's metadata. */
   rewrite?: (response: Metadata) => void;
@@ -35,7 +35,7 @@ function writeLane(metadata: Metadata, muster: Lanes, lane: string): boolean {
   return headers.traceparent !== undefined;
 }
 
-function observeResponse(listener: Listener, options: CallOptions): Listener {
+function observeResponse(listener: Listener, options: CallMetadataOptions): Listener {
   return {
     onReceiveMetadata(response) {
       for (const attempt of options.attempts ?? []) attempt.recordHeaders();
@@ -64,7 +64,7 @@ function wrapCreateCall(): void {
     const start = call.start.bind(call);
     call.start = (given, listener) => {
       const metadata = given.clone();
-      const options: CallOptions = { ...given.getOptions(), path, attempts: new Set() };
+      const options: CallMetadataOptions = { ...given.getOptions(), path, attempts: new Set() };
       metadata.setOptions(options);
       const isInLane = writeLane(metadata, muster, lane);
       start(metadata, observeResponse(listener, options));
@@ -81,6 +81,6 @@ function wrapCreateCall(): void {
 export function toRequest(metadata: Metadata) {
   const entries = Object.entries(metadata.toHttp2Headers()).map(([name, values]) => [name, String(values)]);
   const headers: Record<string, string> = Object.fromEntries(entries);
-  const { path = '' } = metadata.getOptions() as CallOptions;
+  const { path = '' } = metadata.getOptions() as CallMetadataOptions;
   return { path, headers: { ...headers, baggage: [headers.baggage ?? [], 'muster-lane='].flat().join() } };
 }

@@ -1,2 +1,2 @@
 export type { MusterEndpoint } from './endpoints.ts';
-export { type Registry, registerResolver } from './register-resolver.ts';
+export { type ResolverClient, registerResolver } from './register-resolver.ts';

@@ -1,17 +1,17 @@
 import { type ChannelOptions, experimental } from '@grpc/grpc-js';
 import { bypassProxy } from './bypass-proxy.ts';
 import { describeCalls } from './describe-calls.ts';
-import { type Registry, ServiceResolver } from './service-resolver.ts';
+import { type ResolverClient, ServiceResolver } from './service-resolver.ts';
 import { SharedViews } from './shared-views.ts';
 
-export type { Registry } from './service-resolver.ts';
+export type { ResolverClient } from './service-resolver.ts';
 
 /**
  * Lets every grpc-js client use an address such as `muster:///orders` to call the instances of `orders`. To use a
  * second registry, call this again with another `scheme`.
  */
 export function registerResolver(
-  muster: Registry,
+  muster: ResolverClient,
   { scheme = 'muster' }: { readonly scheme?: string } = {},
 ): void {
   const views = new SharedViews((name, signal) => {

@@ -7,7 +7,7 @@ import {
   status,
 } from '@grpc/grpc-js';
 import type { ServiceView } from '@muster/sdk';
-import { type CallOptions, type TrackedAttempt, toRequest } from './describe-calls.ts';
+import { type CallMetadataOptions, type TrackedAttempt, toRequest } from './describe-calls.ts';
 import { type MusterEndpoint, toEndpoint } from './endpoints.ts';
 
 const { CONNECTING, IDLE, READY, TRANSIENT_FAILURE } = connectivityState;
@@ -33,7 +33,7 @@ const isReady = ({ policy }: Leaf) => policy.getConnectivityState() === READY;
 
 /** Returns the hooks that count an attempt as traffic. A success ends with its call, because its last message arrives after `onCallEnded`. */
 function trackAttempt(view: ServiceView, endpoint: MusterEndpoint, metadata: Metadata) {
-  const { attempts } = metadata.getOptions() as CallOptions;
+  const { attempts } = metadata.getOptions() as CallMetadataOptions;
   let attempt: TrackedAttempt;
 
   return {
@@ -118,7 +118,7 @@ class RoutingPolicy implements experimental.LoadBalancer, experimental.Picker {
     call.metadata.set('muster-service', `${view.namespace}/${endpoint.service}@`);
     const session = view.lowLevel.readSession(toRequest(call.metadata).headers);
     for (const [name, value] of Object.entries(session?.headers ?? {})) call.metadata.set(name, value);
-    (call.metadata.getOptions() as CallOptions).rewrite = (response) =>
+    (call.metadata.getOptions() as CallMetadataOptions).rewrite = (response) =>
       response.get(session?.responseHeader ?? '').forEach((line, at, lines) => {
         if (session && typeof line === 'string') lines[at] = session.addPrefix(line, endpoint);
       });

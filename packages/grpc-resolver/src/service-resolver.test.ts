@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { experimental } from '@grpc/grpc-js';
 import type { Diff, Instance, ServiceView } from '@muster/sdk';
-import { type Registry, ServiceResolver } from './service-resolver.ts';
+import { type ResolverClient, ServiceResolver } from './service-resolver.ts';
 import { SharedViews } from './shared-views.ts';
 
 const instance = (id: string): Instance => ({
@@ -57,7 +57,7 @@ type Told = experimental.StatusOr<experimental.Endpoint[]>;
 async function resolving(t: TestContext, view: ShownView, names = async () => ['billing']) {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const published: Told[] = [];
-  const registry = { services: { names } } as unknown as Registry;
+  const registry = { services: { names } } as unknown as ResolverClient;
   const views = new SharedViews(async () => view as unknown as ServiceView);
   const listener: experimental.ResolverListener = (endpoints) => {
     published.push(endpoints);
@@ -195,7 +195,7 @@ test('a registry that refuses is asked again, and nothing is said to a channel t
     asked++;
     throw new Error('wrong password');
   });
-  const registry = { status: () => ({ state: 'idle' }) } as unknown as Registry;
+  const registry = { status: () => ({ state: 'idle' }) } as unknown as ResolverClient;
   const published: string[] = [];
   const listener: experimental.ResolverListener = (endpoints) => {
     published.push(endpoints.ok ? '' : endpoints.error.details);

@@ -17,11 +17,11 @@ const COOLDOWN_FACTOR = 4;
 /** An error message lists at most this many names. */
 const LISTED_MAX = 20;
 
-export type Registry = Pick<Client, 'services' | 'status' | 'getLane' | 'lowLevel'>;
+export type ResolverClient = Pick<Client, 'services' | 'status' | 'getLane' | 'lowLevel'>;
 
 /** Keeps one channel informed of the instances of a service. */
 export class ServiceResolver implements experimental.Resolver {
-  readonly #registry: Registry;
+  readonly #registry: ResolverClient;
   readonly #views: SharedViews;
   readonly #service: string;
   readonly #listener: experimental.ResolverListener;
@@ -40,7 +40,7 @@ export class ServiceResolver implements experimental.Resolver {
   #isBehind = false;
 
   constructor(
-    { registry, views }: { readonly registry: Registry; readonly views: SharedViews },
+    { registry, views }: { readonly registry: ResolverClient; readonly views: SharedViews },
     service: string,
     listener: experimental.ResolverListener,
     options: ChannelOptions,

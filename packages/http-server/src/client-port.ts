@@ -10,7 +10,7 @@ import { createServer as createHttpsServer } from 'node:https';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import { MemoryBudget, type Priority } from '@muster/admission';
+import { MemoryBudget, type SchedulingPriority } from '@muster/admission';
 import { assert } from '@muster/base';
 import { encodeFields, Http2Code, ServerConnection, type ServerStream, shutDown } from '@muster/http2';
 import { bind, bindAddress } from './connections/bind.ts';
@@ -60,7 +60,7 @@ type ListenOptions = {
   /** Turns HTTP/2 off, and gRPC with it. */
   readonly http1Only?: boolean;
   /** The scheduler's class for reading its connections. The default is `input`. */
-  readonly priority?: Priority;
+  readonly priority?: SchedulingPriority;
   /** Limits the open connections. Several ports can share it. */
   readonly connectionLimiter: ConnectionLimiter;
   /** Limits unparsed input, HTTP/2's buffers, and open HTTP/2 requests other than gRPC. Default: a new budget. */

@@ -12,10 +12,10 @@ import { data, headers, setting } from '../test/raw-client.ts';
 import { ClientConnection } from './client-connection.ts';
 import { connectHttp2 } from './connect.ts';
 import { DEFAULT_LIMITS } from './default-limits.ts';
-import { FrameReader } from './frame-reader.ts';
+import { Http2FrameReader } from './frame-reader.ts';
 import { encodeHeaders, InvalidHeaderError } from './headers.ts';
 import { encodeFields } from './hpack.ts';
-import { Flag, type Frame, FrameType, Http2Code, Setting, uint32s } from './protocol.ts';
+import { Flag, FrameType, Http2Code, type Http2Frame, Setting, uint32s } from './protocol.ts';
 
 const END = Flag.END_STREAM;
 const FULL_FRAME = Buffer.alloc(16_384);
@@ -24,8 +24,8 @@ const head = (id: number, status: number, flags = 0, ...fields: string[]) =>
 const reset = (id: number, code: number) => http2Frame(FrameType.RST_STREAM, 0, id, uint32s(code));
 
 async function connect(t: TestContext) {
-  const frames: Frame[] = [];
-  const reader = new FrameReader('server');
+  const frames: Http2Frame[] = [];
+  const reader = new Http2FrameReader('server');
   const write = (chunk: Buffer, _: string, done: () => void) => {
     reader.push(chunk);
     for (let frame = reader.next(); frame; frame = reader.next()) frames.push(frame);

@@ -1,9 +1,9 @@
 import type { Socket } from 'node:net';
 import { assert } from '@muster/base';
 import { ClientStream, type OutgoingRequest, type ResponseListener } from './client-stream.ts';
-import { type ConnectionOptions, Http2Connection } from './connection.ts';
+import { Http2Connection, type Http2ConnectionOptions } from './connection.ts';
 import type { FieldBlock } from './field-block.ts';
-import type { Field } from './hpack.ts';
+import type { HeaderField } from './hpack.ts';
 import { Http2Code, Setting, UINT31_MAX } from './protocol.ts';
 
 /** A connection whose window has been closed for this long gets no further requests, whose bodies would wait behind a slow reader. */
@@ -23,7 +23,7 @@ export class ClientConnection extends Http2Connection<ClientStream> {
   #resets = 0;
 
   /** The socket may still be connecting. */
-  constructor(socket: Socket, options: ConnectionOptions) {
+  constructor(socket: Socket, options: Http2ConnectionOptions) {
     super(socket, 'client', options, [Setting.ENABLE_PUSH, 0]);
     this.#readOnAfterFailedWrites();
   }
@@ -95,7 +95,7 @@ export class ClientConnection extends Http2Connection<ClientStream> {
     if (this.#isDraining) this.abort(Http2Code.NO_ERROR, '');
   }
 
-  protected takeFields(block: FieldBlock, fields: Field[] | undefined): void {
+  protected takeFields(block: FieldBlock, fields: HeaderField[] | undefined): void {
     this.findStream(block.streamId)?.receiveFields(fields, block.endsStream);
   }
 

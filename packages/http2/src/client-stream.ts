@@ -1,4 +1,4 @@
-import type { Field } from './hpack.ts';
+import type { HeaderField } from './hpack.ts';
 import { Http2Code, NO_BYTES } from './protocol.ts';
 import { parseResponseHead } from './response-head.ts';
 import { Http2Stream, type StreamHost, type StreamListener } from './stream.ts';
@@ -39,7 +39,7 @@ export class ClientStream extends Http2Stream<StreamHost, ResponseListener> {
   }
 
   /** @internal `fields` is `undefined` if the block was too large. */
-  receiveFields(fields: Field[] | undefined, endsStream: boolean): void {
+  receiveFields(fields: HeaderField[] | undefined, endsStream: boolean): void {
     if (this.#hasFinalHead) return this.receiveTrailers(fields, endsStream);
 
     const head = fields && parseResponseHead(fields);

@@ -6,7 +6,7 @@ import { DEFAULT_LIMITS } from './default-limits.ts';
 /** TCP checks a connection that has been silent for this long, which finds a host that is gone. */
 const KEEP_ALIVE_MS = 30_000;
 
-export type Endpoint = {
+export type Http2Endpoint = {
   /** A name or an address, without the brackets of IPv6. */
   readonly host: string;
   readonly port: number;
@@ -17,7 +17,10 @@ export type Endpoint = {
 };
 
 /** Begins to connect. The connection emits `ready` or `close` within `timeoutMs`. Throws if Node refuses the options. */
-export function connectHttp2({ host, port, tls, lookup }: Endpoint, timeoutMs: number): ClientConnection {
+export function connectHttp2(
+  { host, port, tls, lookup }: Http2Endpoint,
+  timeoutMs: number,
+): ClientConnection {
   const address = { host, port, ...(lookup && { lookup }) };
   const servername = tls?.servername ?? (isIP(host) ? '' : host);
   const socket = tls

@@ -4,19 +4,19 @@ import type { BudgetShare, ClientId, MemoryBudget } from '@muster/admission';
 import { identifyClient } from '@muster/admission';
 import { ControlFrameLimiter } from './control-frame-limiter.ts';
 import { type FieldBlock, FieldBlockReader, listBytesMax } from './field-block.ts';
-import { FrameReader, protocolError, unpadded } from './frame-reader.ts';
+import { Http2FrameReader, protocolError, unpadded } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
-import { type Field, HpackDecoder } from './hpack.ts';
+import { type HeaderField, HpackDecoder } from './hpack.ts';
 import {
   ConnectionError,
+  type ConnectionSide,
   Flag,
-  type Frame,
   FrameType,
   Http2Code,
+  type Http2Frame,
   NO_BYTES,
   PREFACE,
   Setting,
-  type Side,
   UINT31_MAX,
   uint32s,
   WINDOW_DEFAULT,
@@ -34,7 +34,7 @@ const LINGER_MS = 500;
 /** Ending a call can take 0.1 ms, and one connection can have over 100,000. */
 const CLOSED_AT_ONCE = 32;
 
-export type ConnectionOptions = {
+export type Http2ConnectionOptions = {
   /** The time that the peer has for its preface and its settings. */
   readonly prefaceTimeoutMs: number;
   /** How much of a body the peer may send ahead of its reader. The initial size must be at least the protocol's default. */
@@ -94,7 +94,7 @@ export abstract class Http2Connection<Stream extends Http2Stream>
   protected lastStreamId = 0;
   /** The peer's SETTINGS_MAX_CONCURRENT_STREAMS. */
   protected peerStreamsMax = Number.POSITIVE_INFINITY;
-  readonly #reader: FrameReader;
+  readonly #reader: Http2FrameReader;
   readonly #blocks: FieldBlockReader;
   readonly #share: BudgetShare;
   /** The callbacks of unacknowledged pings, by their payload. */
@@ -109,8 +109,8 @@ export abstract class Http2Connection<Stream extends Http2Stream>
   /** `ownSetting` is announced to the peer, beside the size of the streams' windows. */
   constructor(
     socket: Socket,
-    side: Side,
-    options: ConnectionOptions,
+    side: ConnectionSide,
+    options: Http2ConnectionOptions,
     ownSetting: [id: number, value: number],
   ) {
     super();
@@ -121,7 +121,7 @@ export abstract class Http2Connection<Stream extends Http2Stream>
     this.clientId = identifyClient(socket, this);
     // The socket's buffers count apart from the streams, so that eviction tries single streams first.
     this.#share = this.budget.share(identifyClient(socket), () => this.destroy());
-    this.#reader = new FrameReader(side);
+    this.#reader = new Http2FrameReader(side);
     this.#blocks = new FieldBlockReader(options.fieldBlockBytesMax);
     this.writer = new FrameWriter(socket, () => this.#outputChanged());
     this.sender = new Sender(this.writer);
@@ -149,7 +149,7 @@ export abstract class Http2Connection<Stream extends Http2Stream>
   /** The id of the peer's last stream that this side processes, which a GOAWAY names. */
   protected abstract get lastAcceptedId(): number;
   /** Takes decoded headers or trailers. `fields` is `undefined` if they are too large. Throws `ConnectionError`. */
-  protected abstract takeFields(block: FieldBlock, fields: Field[] | undefined): void;
+  protected abstract takeFields(block: FieldBlock, fields: HeaderField[] | undefined): void;
   protected abstract takeGoAway(lastStreamId: number): void;
   /** Whether the peer may have sent frames on this closed stream before it learned of that. */
   protected abstract isAbandoned(id: number): boolean;
@@ -294,7 +294,7 @@ export abstract class Http2Connection<Stream extends Http2Stream>
   }
 
   /** Returns false if the connection has closed meanwhile. */
-  #take(frame: Frame): boolean {
+  #take(frame: Http2Frame): boolean {
     const isFirst = this.#state === 'preface';
     if (isFirst) {
       if (frame.type !== FrameType.SETTINGS) throw protocolError('the first frame must be SETTINGS');
@@ -310,7 +310,7 @@ export abstract class Http2Connection<Stream extends Http2Stream>
   }
 
   /** Unknown frames must be ignored. */
-  #dispatch(frame: Frame): void {
+  #dispatch(frame: Http2Frame): void {
     switch (frame.type) {
       case FrameType.DATA:
         return this.#onData(frame);
@@ -339,7 +339,7 @@ export abstract class Http2Connection<Stream extends Http2Stream>
     return this.streams.get(streamId);
   }
 
-  #onData(frame: Frame): void {
+  #onData(frame: Http2Frame): void {
     const { streamId, flags, payload } = frame;
     const stream = this.findStream(frame.streamId);
     const data = unpadded(frame);
@@ -358,7 +358,7 @@ export abstract class Http2Connection<Stream extends Http2Stream>
     this.takeFields(block, this.hpack.decode(block.bytes, listBytesMax(block)));
   }
 
-  #onSettings({ flags, payload }: Frame): void {
+  #onSettings({ flags, payload }: Http2Frame): void {
     if ((flags & Flag.ACK) !== 0) return;
     const { initialWindowSize, headerTableSize, maxConcurrentStreams, maxHeaderListSize } =
       readSettings(payload);
@@ -371,7 +371,7 @@ export abstract class Http2Connection<Stream extends Http2Stream>
     for (const stream of this.streams.values()) if (!stream.widen(0)) throw windowOverflow();
   }
 
-  #onPing({ flags, payload }: Frame): void {
+  #onPing({ flags, payload }: Http2Frame): void {
     if ((flags & Flag.ACK) === 0) {
       this.writer.write(FrameType.PING, Flag.ACK, 0, payload);
       return void this.emit('ping');
@@ -382,7 +382,7 @@ export abstract class Http2Connection<Stream extends Http2Stream>
     onAcknowledged?.();
   }
 
-  #onWindowUpdate(frame: Frame): void {
+  #onWindowUpdate(frame: Http2Frame): void {
     const bytes = frame.payload.readInt32BE(0) & UINT31_MAX;
     if (frame.streamId === 0) {
       if (bytes === 0) throw protocolError('a window cannot grow by 0');

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { HTTP2_PREFACE, http2Frame } from '../../../test/support/http2-frames.ts';
 import { ControlFrameLimiter } from './control-frame-limiter.ts';
-import { FrameReader } from './frame-reader.ts';
-import type { ConnectionError, Frame } from './protocol.ts';
+import { Http2FrameReader } from './frame-reader.ts';
+import type { ConnectionError, Http2Frame } from './protocol.ts';
 
 const TYPE = { data: 0, headers: 1, priority: 2, reset: 3, settings: 4, ping: 6, window: 8 } as const;
 const SETTINGS = http2Frame(TYPE.settings, 0);
@@ -25,14 +25,14 @@ function send(
     dataFramesSent: () => on.dataFrames,
     nowMs: () => on.ms,
   });
-  const reader = new FrameReader('server');
+  const reader = new Http2FrameReader('server');
   reader.push(HTTP2_PREFACE);
   try {
     for (let i = 0; i < times; i++) {
       next(on);
       for (const frame of frames) {
         reader.push(frame);
-        control.count(reader.next() as Frame, 0, openedMs);
+        control.count(reader.next() as Http2Frame, 0, openedMs);
         if (frame === PING || frame === SETTINGS) on.sent += frame.length;
       }
     }

@@ -1,4 +1,11 @@
-import { ConnectionError, Flag, FRAME_HEADER_BYTES, type Frame, FrameType, Http2Code } from './protocol.ts';
+import {
+  ConnectionError,
+  Flag,
+  FRAME_HEADER_BYTES,
+  FrameType,
+  Http2Code,
+  type Http2Frame,
+} from './protocol.ts';
 
 /** A burst of fewer frames than this is always allowed. */
 const FRAMES_MAX = 1000;
@@ -51,7 +58,7 @@ export class ControlFrameLimiter {
    * Counts any frame that neither starts a request nor carries its data. Throws `ConnectionError` beyond the limit.
    * `openedMs` is when the frame's stream was opened, if it is open. It is needed only for a reset.
    */
-  count({ type, flags, streamId, payload }: Frame, openStreams: number, openedMs?: number): void {
+  count({ type, flags, streamId, payload }: Http2Frame, openStreams: number, openedMs?: number): void {
     if (type === FrameType.HEADERS) return;
     // Calls that wait have earned nothing and may end together. The limit on open calls bounds the rate of these resets.
     const isOpenReset = type === FrameType.RST_STREAM && openedMs !== undefined;

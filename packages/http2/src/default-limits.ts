@@ -1,9 +1,9 @@
 import { MemoryBudget } from '@muster/admission';
-import type { ConnectionOptions } from './connection.ts';
+import type { Http2ConnectionOptions } from './connection.ts';
 import { WINDOW_DEFAULT } from './protocol.ts';
 
 /** The limits of connections that carry other programs' calls, in the proxy and the SDK. All those of a process share one budget. */
-export const DEFAULT_LIMITS: Omit<ConnectionOptions, 'prefaceTimeoutMs'> = {
+export const DEFAULT_LIMITS: Omit<Http2ConnectionOptions, 'prefaceTimeoutMs'> = {
   streamWindow: { initial: WINDOW_DEFAULT, max: 2 ** 20 },
   dataBytesMin: 1,
   // Each of 10,000 calls may widen its window, and then reach a short deadline.

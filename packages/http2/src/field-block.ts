@@ -1,6 +1,14 @@
-import { Collector } from '@muster/base';
+import { ByteCollector } from '@muster/base';
 import { PRIORITY_BYTES, protocolError, unpadded } from './frame-reader.ts';
-import { ConnectionError, Flag, type Frame, FrameType, Http2Code, NO_BYTES, UINT31_MAX } from './protocol.ts';
+import {
+  ConnectionError,
+  Flag,
+  FrameType,
+  Http2Code,
+  type Http2Frame,
+  NO_BYTES,
+  UINT31_MAX,
+} from './protocol.ts';
 
 /** The most that a message's headers may take when decoded, where each field counts 32 bytes more. */
 const HEADER_LIST_BYTES_MAX = 64 * 1024;
@@ -25,7 +33,7 @@ export function listBytesMax({ bytes }: FieldBlock): number {
 /** Joins a HEADERS frame with its CONTINUATION frames. */
 export class FieldBlockReader {
   readonly #bytesMax: number;
-  #open: { readonly first: FieldBlock; readonly collector: Collector } | undefined;
+  #open: { readonly first: FieldBlock; readonly collector: ByteCollector } | undefined;
 
   /** A block of more than `bytesMax` ends the connection, because HPACK cannot go on without decoding that block. */
   constructor(bytesMax = HEADER_LIST_BYTES_MAX) {
@@ -38,19 +46,19 @@ export class FieldBlockReader {
   }
 
   /** Throws `ConnectionError` if `frame` interrupts a block or continues none. */
-  checkOrder({ type, streamId }: Frame): void {
+  checkOrder({ type, streamId }: Http2Frame): void {
     const continued = type === FrameType.CONTINUATION ? streamId : undefined;
     if (continued !== this.#open?.first.streamId)
       throw protocolError('the frames of a field block are out of order');
   }
 
   /** Takes a HEADERS or CONTINUATION frame, and returns the block that it completes. Throws `ConnectionError`. */
-  take(frame: Frame): FieldBlock | undefined {
+  take(frame: Http2Frame): FieldBlock | undefined {
     const isLast = (frame.flags & Flag.END_HEADERS) !== 0;
     if (this.#open === undefined) {
       const first = beginFieldBlock(frame);
       if (isLast) return first;
-      const collector = new Collector(this.#bytesMax);
+      const collector = new ByteCollector(this.#bytesMax);
       // A view would keep the whole read buffer alive.
       collector.push(new Uint8Array(first.bytes));
       this.#open = { first: { ...first, bytes: NO_BYTES }, collector };
@@ -67,7 +75,7 @@ export class FieldBlockReader {
   }
 }
 
-function beginFieldBlock(frame: Frame): FieldBlock {
+function beginFieldBlock(frame: Http2Frame): FieldBlock {
   const { streamId, flags } = frame;
   const endsStream = (flags & Flag.END_STREAM) !== 0;
   const payload = unpadded(frame);

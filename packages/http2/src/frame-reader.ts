@@ -1,14 +1,14 @@
 import {
   ConnectionError,
+  type ConnectionSide,
   Flag,
   FRAME_HEADER_BYTES,
-  type Frame,
   FrameType,
   Http2Code,
+  type Http2Frame,
   NO_BYTES,
   PAYLOAD_BYTES_MAX,
   PREFACE,
-  type Side,
   UINT31_MAX,
 } from './protocol.ts';
 
@@ -19,7 +19,7 @@ export const PRIORITY_BYTES = 5;
  * Splits the peer's bytes into frames, and checks what the protocol demands of each frame by itself. Payloads are views
  * of the input unless a frame arrives in pieces. At most one frame is buffered.
  */
-export class FrameReader {
+export class Http2FrameReader {
   #prefaceRead: number;
   #chunk: Buffer = NO_BYTES;
   #at = 0;
@@ -28,7 +28,7 @@ export class FrameReader {
   #filled = 0;
 
   /** Only a server gets a preface before the frames. */
-  constructor(side: Side) {
+  constructor(side: ConnectionSide) {
     this.#prefaceRead = side === 'server' ? 0 : PREFACE.length;
   }
 
@@ -46,7 +46,7 @@ export class FrameReader {
   }
 
   /** Returns the next complete frame. Throws `ConnectionError`. */
-  next(): Frame | undefined {
+  next(): Http2Frame | undefined {
     const chunk = this.#chunk;
     const start = this.#at;
     if (this.#filled === 0 && chunk.length - start >= FRAME_HEADER_BYTES) {
@@ -59,7 +59,7 @@ export class FrameReader {
     return this.#collect();
   }
 
-  #collect(): Frame | undefined {
+  #collect(): Http2Frame | undefined {
     while (this.#at < this.#chunk.length) {
       if (this.#filled === 0) this.#partial = Buffer.allocUnsafe(FRAME_HEADER_BYTES);
       const partial = this.#partial;
@@ -89,7 +89,7 @@ function frameBytes(bytes: Buffer, at: number): number {
   throw new ConnectionError(Http2Code.FRAME_SIZE_ERROR, text);
 }
 
-function parseFrame(bytes: Buffer, start: number, end: number): Frame {
+function parseFrame(bytes: Buffer, start: number, end: number): Http2Frame {
   const frame = {
     type: bytes[start + 3] as number,
     flags: bytes[start + 4] as number,
@@ -105,7 +105,7 @@ function parseFrame(bytes: Buffer, start: number, end: number): Frame {
   return frame;
 }
 
-function hasValidLength({ type, flags, payload: { length } }: Frame): boolean {
+function hasValidLength({ type, flags, payload: { length } }: Http2Frame): boolean {
   switch (type) {
     case FrameType.PRIORITY:
       return length === PRIORITY_BYTES;
@@ -124,7 +124,7 @@ function hasValidLength({ type, flags, payload: { length } }: Frame): boolean {
 }
 
 /** A client's streams have odd ids, and the server opens none. */
-function hasValidStream({ type, streamId }: Frame): boolean {
+function hasValidStream({ type, streamId }: Http2Frame): boolean {
   switch (type) {
     case FrameType.DATA:
     case FrameType.HEADERS:
@@ -145,7 +145,7 @@ function hasValidStream({ type, streamId }: Frame): boolean {
 }
 
 /** Returns the payload of a DATA or HEADERS frame without its padding. Throws `ConnectionError`. */
-export function unpadded({ flags, payload }: Frame): Buffer {
+export function unpadded({ flags, payload }: Http2Frame): Buffer {
   if ((flags & Flag.PADDED) === 0) return payload;
   const end = payload.length - (payload[0] ?? 0);
   if (end < 1) throw protocolError('the padding is longer than its frame');

@@ -1,5 +1,12 @@
 import type { Socket } from 'node:net';
-import { Flag, FRAME_HEADER_BYTES, type Frame, FrameType, NO_BYTES, PAYLOAD_BYTES_MAX } from './protocol.ts';
+import {
+  Flag,
+  FRAME_HEADER_BYTES,
+  FrameType,
+  type Http2Frame,
+  NO_BYTES,
+  PAYLOAD_BYTES_MAX,
+} from './protocol.ts';
 
 /**
  * Bodies wait in their streams while this much output is unsent. It also bounds the copying in one event-loop
@@ -22,7 +29,7 @@ export class FrameWriter {
   owesTableSize = false;
   readonly #socket: Socket;
   readonly #onChange: () => void;
-  #frames: Frame[] = [];
+  #frames: Http2Frame[] = [];
   #bytes = 0;
   /** The latest HEADERS or DATA frame, until it is flushed. */
   #latest: { flags: number; readonly streamId: number } | undefined;

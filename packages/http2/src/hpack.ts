@@ -3,7 +3,7 @@ import { decodeHuffman } from './huffman.ts';
 import { ConnectionError, Http2Code } from './protocol.ts';
 
 /** One header field. It is checked once, however often the peer refers to it in the dynamic table. */
-export type Field = {
+export type HeaderField = {
   readonly name: string;
   readonly value: string;
   readonly isNameValid: boolean;
@@ -21,15 +21,15 @@ const INTEGER_BITS_MAX = 28;
 export const FIELD_NAME = /^:?[a-z0-9!#$%&'*+\-.^_`|~]+$/;
 export const FIELD_VALUE = /^[\t\x20-\x7e\x80-\xff]*$/;
 
-function createField(name: string, value: string, isNameValid = FIELD_NAME.test(name)): Field {
+function createField(name: string, value: string, isNameValid = FIELD_NAME.test(name)): HeaderField {
   return { name, value, isNameValid, isValueValid: FIELD_VALUE.test(value) };
 }
 
-const measureField = ({ name, value }: Field): number => name.length + value.length + FIELD_OVERHEAD;
+const measureField = ({ name, value }: HeaderField): number => name.length + value.length + FIELD_OVERHEAD;
 const invalid = (what: string) => new ConnectionError(Http2Code.COMPRESSION_ERROR, `HPACK: ${what}`);
 
 /** Appendix A. The first entry has the index 1. */
-const STATIC_TABLE: readonly Field[] = `
+const STATIC_TABLE: readonly HeaderField[] = `
   :authority :method=GET :method=POST :path=/ :path=/index.html :scheme=http :scheme=https :status=200 :status=204
   :status=206 :status=304 :status=400 :status=404 :status=500 accept-charset accept-encoding=gzip,+deflate
   accept-language accept-ranges accept access-control-allow-origin age allow authorization cache-control
@@ -54,7 +54,7 @@ export class HpackDecoder {
   /** The latest block's fields that tell which form an answer must have. They are known even if that block was too large. */
   readonly essentials = { method: '', contentType: '' };
   /** The dynamic table, with the newest field last. */
-  readonly #table: Field[] = [];
+  readonly #table: HeaderField[] = [];
   #tableBytes = 0;
   #capacity = TABLE_BYTES_MAX;
   #at = 0;
@@ -63,8 +63,8 @@ export class HpackDecoder {
    * Returns the fields, or `undefined` if they exceed `listBytesMax`, counted as in SETTINGS_MAX_HEADER_LIST_SIZE. The
    * table stays valid in that case. Throws `ConnectionError` if the block cannot be decoded.
    */
-  decode(block: Buffer, listBytesMax: number): Field[] | undefined {
-    const fields: Field[] = [];
+  decode(block: Buffer, listBytesMax: number): HeaderField[] | undefined {
+    const fields: HeaderField[] = [];
     let listBytes = 0;
     this.essentials.method = this.essentials.contentType = '';
     for (this.#at = 0; this.#at < block.length;) {
@@ -84,7 +84,7 @@ export class HpackDecoder {
     return listBytes <= listBytesMax ? fields : undefined;
   }
 
-  #entry(index: number): Field {
+  #entry(index: number): HeaderField {
     const field =
       index <= STATIC_TABLE.length
         ? STATIC_TABLE[index - 1]
@@ -93,7 +93,7 @@ export class HpackDecoder {
     return field;
   }
 
-  #literal(block: Buffer, isIndexed: boolean): Field {
+  #literal(block: Buffer, isIndexed: boolean): HeaderField {
     const index = this.#integer(block, isIndexed ? 6 : 4);
     const field =
       index === 0 ? createField(this.#string(block), this.#string(block)) : this.#named(index, block);
@@ -106,7 +106,7 @@ export class HpackDecoder {
   }
 
   /** A name from the table is not scanned again, because two bytes of input can refer to 4 KiB. */
-  #named(index: number, block: Buffer): Field {
+  #named(index: number, block: Buffer): HeaderField {
     const { name, isNameValid } = this.#entry(index);
     return createField(name, this.#string(block), isNameValid);
   }
@@ -118,7 +118,8 @@ export class HpackDecoder {
   }
 
   #evict(): void {
-    while (this.#tableBytes > this.#capacity) this.#tableBytes -= measureField(this.#table.shift() as Field);
+    while (this.#tableBytes > this.#capacity)
+      this.#tableBytes -= measureField(this.#table.shift() as HeaderField);
   }
 
   #integer(block: Buffer, prefixBits: number): number {

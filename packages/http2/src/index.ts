@@ -1,11 +1,11 @@
 export type { ClientConnection } from './client-connection.ts';
 export type { ClientStream, ResponseListener } from './client-stream.ts';
-export { connectHttp2, type Endpoint } from './connect.ts';
+export { connectHttp2, type Http2Endpoint } from './connect.ts';
 export { DEFAULT_LIMITS } from './default-limits.ts';
 export { encodeHeaders, InvalidHeaderError } from './headers.ts';
 export { encodeFields } from './hpack.ts';
 export { Http2Code } from './protocol.ts';
-export { CONNECTION_HEADERS, type RequestHeaders } from './request-head.ts';
+export { CONNECTION_HEADERS, type Http2RequestHeaders } from './request-head.ts';
 export { ServerConnection } from './server-connection.ts';
 export type { RequestListener, ServerStream } from './server-stream.ts';
 export { shutDown } from './shutdown.ts';

@@ -1,6 +1,6 @@
 /** The numbers of HTTP/2 (RFC 9113, sections 6 and 7). */
 
-export type Side = 'client' | 'server';
+export type ConnectionSide = 'client' | 'server';
 
 /** A client begins with these bytes. */
 export const PREFACE: Buffer = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
@@ -53,7 +53,7 @@ export const UINT31_MAX = 2 ** 31 - 1;
 
 export const NO_BYTES: Buffer = Buffer.alloc(0);
 
-export type Frame = {
+export type Http2Frame = {
   readonly type: number;
   readonly flags: number;
   readonly streamId: number;

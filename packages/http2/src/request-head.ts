@@ -1,12 +1,12 @@
 /** Turns a request's fields into headers, if they obey the rules of RFC 9113, sections 8.2 and 8.3. */
 import { setMember } from '@muster/base';
-import type { Field } from './hpack.ts';
+import type { HeaderField } from './hpack.ts';
 
 /** Header values by their names in lower case, including `:method`, `:path`, `:scheme` and `:authority`. */
-export type RequestHeaders = Record<string, string | undefined>;
+export type Http2RequestHeaders = Record<string, string | undefined>;
 
-export type RequestHead = {
-  readonly headers: RequestHeaders;
+export type Http2RequestHead = {
+  readonly headers: Http2RequestHeaders;
   /** The same as alternating names and values, with repeated fields apart. */
   readonly rawHeaders: readonly string[];
   /** The declared length of the body in bytes, if any. */
@@ -37,8 +37,8 @@ const NO_PROPERTIES: object = Object.freeze(Object.create(null));
  * Returns `undefined` if the request is malformed. Any authority is accepted, as by Go's gRPC server: etcd's client 3.4
  * sends `http://10.0.0.1:2379`, and 3.5.0 sends `#initially=[10.0.0.1:2379]`.
  */
-export function parseRequestHead(fields: readonly Field[]): RequestHead | undefined {
-  const headers: RequestHeaders = Object.create(NO_PROPERTIES);
+export function parseRequestHead(fields: readonly HeaderField[]): Http2RequestHead | undefined {
+  const headers: Http2RequestHeaders = Object.create(NO_PROPERTIES);
   const rawHeaders: string[] = [];
   let isPseudoAllowed = true;
   for (const field of fields) {
@@ -61,12 +61,12 @@ export function parseRequestHead(fields: readonly Field[]): RequestHead | undefi
 }
 
 /** Whether a field may stand among a message's trailers, or among its headers after the pseudo-headers. */
-export function isRegularField({ name, value, isNameValid, isValueValid }: Field): boolean {
+export function isRegularField({ name, value, isNameValid, isValueValid }: HeaderField): boolean {
   if (!isNameValid || !isValueValid || name.charCodeAt(0) === COLON) return false;
   return name === 'te' ? value === 'trailers' : !CONNECTION_HEADERS.has(name);
 }
 
-function hasTarget(headers: RequestHeaders): boolean {
+function hasTarget(headers: Http2RequestHeaders): boolean {
   const { ':method': method = '', ':scheme': scheme, ':path': path } = headers;
   if (method === 'CONNECT') return scheme === undefined && path === undefined && ':authority' in headers;
   return METHOD.test(method) && Boolean(scheme) && PATH.test(path ?? '');

@@ -17,7 +17,7 @@ import {
 } from '../test/raw-client.ts';
 import { encodeFields, HpackDecoder } from './hpack.ts';
 import { Flag, FrameType, Http2Code, Setting, UINT31_MAX, uint32s } from './protocol.ts';
-import type { ServerOptions } from './server-connection.ts';
+import type { Http2ServerOptions } from './server-connection.ts';
 
 const OK = encodeFields([':status', '200']);
 const PING = http2Frame(FrameType.PING, 0, 0, Buffer.alloc(8));
@@ -30,7 +30,7 @@ const times = (count: number, frame: Buffer): Buffer => Buffer.concat(Array<Buff
 const cancel = (id: number): Buffer => http2Frame(FrameType.RST_STREAM, 0, id, uint32s(8));
 
 /** Every test also shows that a closed connection leaves nothing in the budget, and no stream open. */
-function open(t: TestContext, options: Partial<ServerOptions> = {}): RawClient {
+function open(t: TestContext, options: Partial<Http2ServerOptions> = {}): RawClient {
   const client = new RawClient(options);
   t.after(() => {
     client.connection.destroy();

@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net';
 import { HASHED_CHARS_MAX } from '@muster/base';
-import { type ConnectionOptions, Http2Connection } from './connection.ts';
+import { Http2Connection, type Http2ConnectionOptions } from './connection.ts';
 import type { FieldBlock } from './field-block.ts';
-import { encodeFields, type Field } from './hpack.ts';
+import { encodeFields, type HeaderField } from './hpack.ts';
 import { ConnectionError, Http2Code, Setting, UINT31_MAX } from './protocol.ts';
 import { parseRequestHead } from './request-head.ts';
 import { ServerStream } from './server-stream.ts';
@@ -15,7 +15,7 @@ const DRAIN_MS = 30_000;
 const BAD_REQUEST = encodeFields([':status', '400']);
 const HEADERS_TOO_LARGE = encodeFields([':status', '431']);
 
-export type ServerOptions = ConnectionOptions & {
+export type Http2ServerOptions = Http2ConnectionOptions & {
   /** Gets each request as soon as its headers have arrived. */
   readonly onStream: (stream: ServerStream) => void;
   /** Answers a request whose headers are too large, and of which only the method and `content-type` are known. The default is a bare 431. */
@@ -26,7 +26,7 @@ export type ServerOptions = ConnectionOptions & {
 
 /** The server's side of one connection. */
 export class ServerConnection extends Http2Connection<ServerStream> {
-  readonly #options: ServerOptions;
+  readonly #options: Http2ServerOptions;
   /** The highest id that this side has reset. Frames on closed streams up to it are ignored, because thousands can cross their resets. */
   #resetIdMax = 0;
   /** Streams with higher ids are ignored, because the client has been told so with a GOAWAY. */
@@ -34,7 +34,7 @@ export class ServerConnection extends Http2Connection<ServerStream> {
   #isReadingPaused = false;
 
   /** The client's preface must not have been consumed from the socket. */
-  constructor(socket: Socket, options: ServerOptions) {
+  constructor(socket: Socket, options: Http2ServerOptions) {
     super(socket, 'server', options, [Setting.MAX_CONCURRENT_STREAMS, options.concurrentStreams]);
     this.#options = options;
   }
@@ -91,7 +91,7 @@ export class ServerConnection extends Http2Connection<ServerStream> {
   /** A client's GOAWAY changes nothing, because the server opens no streams. */
   protected takeGoAway(): void {}
 
-  protected takeFields(block: FieldBlock, fields: Field[] | undefined): void {
+  protected takeFields(block: FieldBlock, fields: HeaderField[] | undefined): void {
     const { streamId } = block;
     if (streamId > this.lastStreamId) {
       this.lastStreamId = streamId;
@@ -105,7 +105,10 @@ export class ServerConnection extends Http2Connection<ServerStream> {
       throw new ConnectionError(Http2Code.STREAM_CLOSED, `stream ${streamId} is closed`);
   }
 
-  #openStream({ streamId, endsStream, dependsOnItself }: FieldBlock, fields: Field[] | undefined): void {
+  #openStream(
+    { streamId, endsStream, dependsOnItself }: FieldBlock,
+    fields: HeaderField[] | undefined,
+  ): void {
     if (this.streams.size >= this.#options.concurrentStreams)
       return this.resetStream(streamId, Http2Code.REFUSED_STREAM);
     // Names become properties, which V8 keeps in one table for the whole process.

@@ -1,5 +1,5 @@
 import { Http2Code } from './protocol.ts';
-import type { RequestHead, RequestHeaders } from './request-head.ts';
+import type { Http2RequestHead, Http2RequestHeaders } from './request-head.ts';
 import type { ServerConnection } from './server-connection.ts';
 import { Http2Stream, type StreamListener } from './stream.ts';
 
@@ -14,11 +14,11 @@ export type RequestListener = StreamListener & {
  * and the stream is reset after the response.
  */
 export class ServerStream extends Http2Stream<ServerConnection, RequestListener> {
-  readonly headers: RequestHeaders;
+  readonly headers: Http2RequestHeaders;
   /** The headers as alternating names and values. */
   readonly rawHeaders: readonly string[];
 
-  constructor(connection: ServerConnection, id: number, head: RequestHead, isRequestComplete: boolean) {
+  constructor(connection: ServerConnection, id: number, head: Http2RequestHead, isRequestComplete: boolean) {
     super(connection, id, { isInputComplete: isRequestComplete, isOutputComplete: false });
     this.headers = head.headers;
     this.rawHeaders = head.rawHeaders;

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { BudgetShare, ClientId, MemoryBudget } from '@muster/admission';
 import { assert } from '@muster/base';
-import type { Field } from './hpack.ts';
+import type { HeaderField } from './hpack.ts';
 import { FrameType, Http2Code, NO_BYTES, UINT31_MAX, uint32s } from './protocol.ts';
 import { ReceiveBuffer } from './receive-buffer.ts';
 import { ReceiveWindow, type WindowReserve } from './receive-window.ts';
@@ -209,7 +209,7 @@ export abstract class Http2Stream<
   }
 
   /** @internal `fields` is `undefined` if the block was too large. */
-  receiveTrailers(fields: readonly Field[] | undefined, endsStream: boolean): void {
+  receiveTrailers(fields: readonly HeaderField[] | undefined, endsStream: boolean): void {
     if (this.isInputComplete) return this.connection.failStream(this.id, Http2Code.STREAM_CLOSED);
     if (!endsStream || !fields?.every(isRegularField))
       return this.connection.failStream(this.id, Http2Code.PROTOCOL_ERROR);

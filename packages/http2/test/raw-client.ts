@@ -5,8 +5,8 @@ import { Duplex } from 'node:stream';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { MemoryBudget } from '@muster/admission';
 import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../test/support/http2-frames.ts';
-import { Flag, type Frame, FrameType, uint32s } from '../src/protocol.ts';
-import { ServerConnection, type ServerOptions } from '../src/server-connection.ts';
+import { Flag, FrameType, type Http2Frame, uint32s } from '../src/protocol.ts';
+import { type Http2ServerOptions, ServerConnection } from '../src/server-connection.ts';
 import type { ServerStream } from '../src/server-stream.ts';
 
 export const STREAM_WINDOW = 2.5 * 2 ** 20;
@@ -31,7 +31,7 @@ export type Served = { readonly stream: ServerStream; body: Buffer; readonly eve
 
 export class RawClient {
   /** Everything that the server has sent. */
-  readonly frames: Frame[] = [];
+  readonly frames: Http2Frame[] = [];
   readonly served: Served[] = [];
   readonly socket: Duplex;
   readonly connection: ServerConnection;
@@ -42,7 +42,7 @@ export class RawClient {
   #unread: (() => void) | undefined;
 
   /** By default, streams are only recorded in `served`. */
-  constructor(options: Partial<ServerOptions> = {}) {
+  constructor(options: Partial<Http2ServerOptions> = {}) {
     this.budget = options.budget ?? new MemoryBudget();
     const write = (chunk: Buffer, _: string, done: () => void): void => {
       const take = (): void => {
@@ -91,7 +91,7 @@ export class RawClient {
     return this.send();
   }
 
-  of(type: number, streamId?: number): Frame[] {
+  of(type: number, streamId?: number): Http2Frame[] {
     return this.frames.filter(
       (frame) => frame.type === type && frame.streamId === (streamId ?? frame.streamId),
     );

@@ -22,7 +22,7 @@ export {
   revokedLease,
 } from './commands/command-codec.ts';
 export type { Command } from './commands/commands.ts';
-export type { Lease, LeaseTable } from './lease/lease-table.ts';
+export type { LeaseRecord, LeaseTable } from './lease/lease-table.ts';
 export { hashKvSteps, storeHashSteps } from './mvcc/store-hash.ts';
 export { createConcurrency } from './recipes/concurrency.ts';
 export type { ApplyResult } from './state-machine/applier.ts';

@@ -6,11 +6,11 @@ import {
   type Alarm,
   type AlarmRequest,
   type ApplyOutcome,
-  type CallOptions,
   type Command,
   type CompactRequest,
   type DeleteRangeRequest,
   type EtcdApi,
+  type EtcdCallOptions,
   isReadOnlyTxn,
   type LeaseGrantRequest,
   type MemberInfo,
@@ -167,7 +167,7 @@ export class StoreApi extends RefusingAdmin implements EtcdApi {
     return { members: this.members, ...this.#now() };
   }
 
-  async status(_options?: CallOptions) {
+  async status(_options?: EtcdCallOptions) {
     this.#begin();
     return {
       version: '3.6.0',

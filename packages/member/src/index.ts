@@ -1,7 +1,7 @@
 export type { AuthPorts, PasswordHasher, SignedTokens, TokenClaims } from './api/auth-ports.ts';
 export { type LocalApi, localApi } from './api/local-api.ts';
 export { DEFAULT_LIMITS, type MemberLimits } from './host/limits.ts';
-export type { MemberOptions, Observation } from './host/options.ts';
+export type { MemberOptions, ObservedQuantity } from './host/options.ts';
 export {
   type MemberLog,
   type PeerEvent,

@@ -1,6 +1,6 @@
 import { utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { CallOptions, PermissionType, WatchResponse } from '@muster/kv';
+import type { EtcdCallOptions, PermissionType, WatchResponse } from '@muster/kv';
 import { simAuth } from './sim-auth.ts';
 import { SimCluster, type SimMember } from './sim-cluster.ts';
 
@@ -57,15 +57,15 @@ export function permissionOf(type: PermissionType, key: string, end?: string) {
   return end === undefined ? { type, key: utf8(key) } : { type, key: utf8(key), rangeEnd: utf8(end) };
 }
 
-export async function login(cluster: SimCluster, m: SimMember, name: string): Promise<CallOptions> {
+export async function login(cluster: SimCluster, m: SimMember, name: string): Promise<EtcdCallOptions> {
   return { token: (await cluster.wait(m.api.authenticate({ name, password: name }))).token };
 }
 
-export function put(m: SimMember, key: string, options: CallOptions, value = '') {
+export function put(m: SimMember, key: string, options: EtcdCallOptions, value = '') {
   return m.api.put({ key: utf8(key), value: utf8(value) }, options);
 }
 
-export function get(m: SimMember, key: string, options: CallOptions, serializable = false) {
+export function get(m: SimMember, key: string, options: EtcdCallOptions, serializable = false) {
   return m.api.range({ key: utf8(key), serializable }, options);
 }
 
@@ -74,7 +74,7 @@ export function watched(
   m: SimMember,
   key: string,
   rangeEnd: string | undefined,
-  options: CallOptions,
+  options: EtcdCallOptions,
   room: () => boolean = () => true,
 ): string[] {
   const seen: string[] = [];

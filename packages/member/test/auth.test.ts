@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { utf8, utf8Text } from '@muster/base';
 import { expectMarks } from '@muster/base/testing';
-import { type CallOptions, createConcurrency } from '@muster/kv';
+import { createConcurrency, type EtcdCallOptions } from '@muster/kv';
 import { type AuthPorts, localApi } from '../src/index.ts';
 import type { Member } from '../src/main-loop/member.ts';
 import {
@@ -19,13 +19,13 @@ import {
 import { simAuth } from './sim-auth.ts';
 import { SimCluster, type SimMember } from './sim-cluster.ts';
 
-const INTERNAL: CallOptions = { internal: true };
+const INTERNAL: EtcdCallOptions = { internal: true };
 const DENIED = 'canceled: rpc error: code = PermissionDenied desc = etcdserver: permission denied';
 const NOBODY = 'canceled: rpc error: code = InvalidArgument desc = etcdserver: user name is empty';
 const BAD_TOKEN = 'canceled: rpc error: code = Unauthenticated desc = etcdserver: invalid auth token';
 
 /** Deletes the user ann, and adds another user with that name and the same role. */
-async function replaceAnn(cluster: SimCluster, { api }: SimMember, by: CallOptions): Promise<void> {
+async function replaceAnn(cluster: SimCluster, { api }: SimMember, by: EtcdCallOptions): Promise<void> {
   await cluster.wait(api.userDelete({ name: 'ann' }, by));
   await cluster.wait(api.userAdd({ name: 'ann', password: 'other' }, by));
   await cluster.wait(api.userGrantRole({ user: 'ann', role: 'r' }, by));
@@ -103,7 +103,7 @@ describe('tokens', () => {
     const leader = await cluster.elect();
     const cut = cluster.members.find((m) => m !== leader) as SimMember;
     const root = await login(cluster, leader, 'root');
-    const use = (options: CallOptions) => cluster.wait(codeOf(get(cut, 'a', options)));
+    const use = (options: EtcdCallOptions) => cluster.wait(codeOf(get(cut, 'a', options)));
     const skipping = async <T>(missed: () => Promise<T>): Promise<T> => {
       for (const m of cluster.members) if (m !== cut) cluster.network.cut(m.id, cut.id);
       const result = await missed();
@@ -147,7 +147,7 @@ describe('tokens', () => {
   test('signed ones are refused by a store that was wiped or restored, unless they name no store', async () => {
     const [before, wiped] = [await signing(1, 5), await signing(1, 6)];
     const [m] = wiped.members as [SimMember];
-    const use = (options: CallOptions) => wiped.wait(codeOf(get(m, 'a', options, true)));
+    const use = (options: EtcdCallOptions) => wiped.wait(codeOf(get(m, 'a', options, true)));
     assert.equal(await use(await login(before, await before.elect(), 'ann')), 'INVALID_AUTH_TOKEN');
     for (const restore of [{ isCopy: true }, { forceNewCluster: true }]) {
       const ann = await login(wiped, m, 'ann');
@@ -240,7 +240,7 @@ describe('calls', () => {
     await cluster.wait(api.put({ key: utf8('a'), lease: anns }, ann));
     await cluster.wait(api.put({ key: utf8('x'), lease: roots }, root));
     const key = utf8('k');
-    const denied = (options: CallOptions): Promise<unknown>[] => [
+    const denied = (options: EtcdCallOptions): Promise<unknown>[] => [
       api.range({ key }, options),
       api.put({ key: utf8('a'), lease: roots }, options),
       api.txn({ compare: [], success: [], failure: [{ type: 'range', range: { key } }] }, options),
@@ -278,7 +278,7 @@ describe('calls', () => {
     for (const [i, call] of denied(ann).map(codeOf).entries()) {
       assert.equal(await cluster.wait(call), 'PERMISSION_DENIED', `call ${i}`);
     }
-    const open = (options: CallOptions): Promise<unknown>[] => [
+    const open = (options: EtcdCallOptions): Promise<unknown>[] => [
       api.range({ key: utf8('a'), rangeEnd: utf8('b') }, options),
       api.txn({ compare: [], success: [], failure: [] }, options),
       api.leaseGrant({ id: 0n, ttlSeconds: 60 }, options),
@@ -625,8 +625,8 @@ test('members stay equal while permissions change under writes, leaders move and
     };
     const { prng } = cluster;
     const anyone = (): SimMember => prng.pick(cluster.live());
-    const ann: CallOptions = { certificateName: 'ann', timeoutMs: 2000 };
-    const root: CallOptions = { certificateName: 'root', timeoutMs: 2000 };
+    const ann: EtcdCallOptions = { certificateName: 'ann', timeoutMs: 2000 };
+    const root: EtcdCallOptions = { certificateName: 'root', timeoutMs: 2000 };
     const permission = { role: 'r', key: utf8('a'), rangeEnd: utf8('b') };
     const changes: (() => Promise<unknown>)[] = [
       () => anyone().api.roleRevokePermission(permission, root),

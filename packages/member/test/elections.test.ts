@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '@muster/base';
-import { type CallOptions, createConcurrency } from '@muster/kv';
+import { createConcurrency, type EtcdCallOptions } from '@muster/kv';
 import { NONE } from '@muster/raft';
 import { codeOf, get, put, watched } from './auth-harness.ts';
 import { SimCluster, type SimMember } from './sim-cluster.ts';
@@ -32,7 +32,11 @@ function leaderless(cluster: SimCluster, members: readonly SimMember[]): SimMemb
 }
 
 /** Makes one call of each kind, and lists those that do not end with the code `expected`. */
-async function unexpectedOutcomes(m: SimMember, options: CallOptions, expected: string): Promise<string[]> {
+async function unexpectedOutcomes(
+  m: SimMember,
+  options: EtcdCallOptions,
+  expected: string,
+): Promise<string[]> {
   const { api } = m;
   const calls = {
     put: put(m, 'a', options),

@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { utf8 } from '@muster/base';
 import { LOGOUTS_ROLE } from '@muster/contract';
-import { type CallOptions, createConcurrency } from '@muster/kv';
+import { createConcurrency, type EtcdCallOptions } from '@muster/kv';
 import type { Member } from '../src/main-loop/member.ts';
 import { cluster3, codeOf, get, login, put, signing, watched } from './auth-harness.ts';
 import type { SimCluster, SimMember } from './sim-cluster.ts';
 
-const INTERNAL: CallOptions = { internal: true };
+const INTERNAL: EtcdCallOptions = { internal: true };
 const ENDED = 'canceled: rpc error: code = Unauthenticated desc = etcdserver: invalid auth token';
 const BEYOND_TOKEN_TTL_MS = 301_000;
 
@@ -69,7 +69,7 @@ describe('a new password', () => {
 
 for (const [cause, end] of [
   ['a new password', setPassword],
-  ['a logout', (m: SimMember, ann: CallOptions) => m.api.logout(ann)],
+  ['a logout', (m: SimMember, ann: EtcdCallOptions) => m.api.logout(ann)],
 ] as const)
   test(`a member that gets a snapshot in place of ${cause} ends the token and its watches`, async () => {
     const cluster = await cluster3(4);

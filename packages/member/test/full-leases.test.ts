@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '@muster/base';
 import { expectMarks } from '@muster/base/testing';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import { json, putJson, testV1 } from '../../gateway/test/v1-harness.ts';
 import { codeOf, login, withUsers } from './auth-harness.ts';
 import { put, SimCluster, type SimMember } from './sim-cluster.ts';
@@ -15,8 +15,13 @@ async function full(size = 1, leasesMax = 8): Promise<{ cluster: SimCluster; m: 
   return { cluster, m: await cluster.elect() };
 }
 
-const grant = (cluster: SimCluster, m: SimMember, id: bigint, ttlSeconds: number, options?: CallOptions) =>
-  cluster.wait(codeOf(m.api.leaseGrant({ id, ttlSeconds }, options)));
+const grant = (
+  cluster: SimCluster,
+  m: SimMember,
+  id: bigint,
+  ttlSeconds: number,
+  options?: EtcdCallOptions,
+) => cluster.wait(codeOf(m.api.leaseGrant({ id, ttlSeconds }, options)));
 
 const ids = (m: SimMember) =>
   [...m.member!.machine.leases.all()].map(({ id }) => Number(id)).sort((a, b) => a - b);

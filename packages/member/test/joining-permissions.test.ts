@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '@muster/base';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import type { Member } from '../src/main-loop/member.ts';
 import { codeOf, get, put, withUsers } from './auth-harness.ts';
 import { SimCluster } from './sim-cluster.ts';
 
-const INTERNAL: CallOptions = { internal: true };
+const INTERNAL: EtcdCallOptions = { internal: true };
 const peerUrls = ['http://127.0.0.1:3000'];
 
 async function joining(cluster: SimCluster) {

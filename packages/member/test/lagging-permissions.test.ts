@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { utf8 } from '@muster/base';
 import { ERRORS } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import { localApi } from '../src/index.ts';
 import type { Member } from '../src/main-loop/member.ts';
 import { codeOf, login, watched, withUsers } from './auth-harness.ts';
 import { SimCluster, type SimMember } from './sim-cluster.ts';
 
-const INTERNAL: CallOptions = { internal: true };
+const INTERNAL: EtcdCallOptions = { internal: true };
 const id = 5n;
 
 async function leased(seed: number) {
@@ -35,11 +35,11 @@ async function lagBehind(t: TestContext, { member, clock }: SimMember, change: (
   clock.schedule(300, () => gate.mock.restore());
 }
 
-function backup({ api }: SimMember, options: CallOptions): Promise<string> {
+function backup({ api }: SimMember, options: EtcdCallOptions): Promise<string> {
   return codeOf(api.snapshot(options)[Symbol.asyncIterator]().next());
 }
 
-function guarded(cluster: SimCluster, m: SimMember, user: CallOptions, root: CallOptions) {
+function guarded(cluster: SimCluster, m: SimMember, user: EtcdCallOptions, root: EtcdCallOptions) {
   return cluster.wait(
     Promise.all([
       codeOf(m.api.leaseKeepAlive({ id }, user)),

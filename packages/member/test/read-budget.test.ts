@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '@muster/base';
-import type { CallOptions, RangeRequest, RequestOp } from '@muster/kv';
+import type { EtcdCallOptions, RangeRequest, RequestOp } from '@muster/kv';
 import type { Member } from '../src/index.ts';
 import { SimCluster, type SimMember } from './sim-cluster.ts';
 
@@ -37,7 +37,7 @@ function client(budget: number) {
       this.aborted ||= bytes > budget;
     },
   };
-  return { caller } satisfies CallOptions;
+  return { caller } satisfies EtcdCallOptions;
 }
 
 const TRANSACTIONS: Readonly<Record<string, RequestOp[]>> = {

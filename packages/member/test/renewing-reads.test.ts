@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '@muster/base';
-import type { CallOptions, RangeRequest } from '@muster/kv';
+import type { EtcdCallOptions, RangeRequest } from '@muster/kv';
 import { cluster3, codeOf, login } from './auth-harness.ts';
 import type { SimMember } from './sim-cluster.ts';
 
@@ -16,7 +16,7 @@ async function setup() {
   await cluster.wait(leader.api.leaseGrant({ id: 7n, ttlSeconds: 60 }, ann));
   await cluster.wait(leader.api.put({ key: KEY, lease: 7n }, ann));
   await cluster.run(3000);
-  const read = (request: Partial<RangeRequest>, m: SimMember = leader, call: CallOptions = ann) =>
+  const read = (request: Partial<RangeRequest>, m: SimMember = leader, call: EtcdCallOptions = ann) =>
     cluster.wait(m.api.range({ key: KEY, renewLease: 7n, ...request }, call));
   const isRenewed = async () =>
     (await cluster.wait(leader.api.leaseTimeToLive({ id: 7n }, root))).ttlSeconds > 57;

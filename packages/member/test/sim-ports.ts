@@ -1,7 +1,7 @@
 import type { Clock, Prng } from '@muster/base';
 import type { MemberInfo } from '@muster/kv';
 import { MemoryEngine } from '@muster/kv/testing';
-import type { Entry, HardState, Message, NodeId } from '@muster/raft';
+import type { HardState, LogEntry, Message, NodeId } from '@muster/raft';
 import {
   type PeerEvent,
   type PeerMessage,
@@ -18,7 +18,7 @@ import {
 type Process = Clock & { run(run: () => void): void };
 
 type Durable = {
-  entries: Entry[];
+  entries: LogEntry[];
   hardState: HardState | undefined;
   compactedIndex: number;
   compactedTerm: number;

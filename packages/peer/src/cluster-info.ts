@@ -6,7 +6,7 @@
 import type { MemberInfo } from '@muster/kv';
 import type { PeerEnv } from './env.ts';
 import { describeEnd, FramedSocket } from './framed-socket.ts';
-import { buildFrame, createReader, FRAME, type Frame, MalformedFrame, readText } from './frames.ts';
+import { buildFrame, createReader, FRAME, MalformedFrame, type PeerFrame, readText } from './frames.ts';
 import { MAGIC, PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from './handshake.ts';
 import { PEER_LIMITS } from './limits.ts';
 import { openSocket } from './open-socket.ts';
@@ -27,7 +27,7 @@ export type ClusterInfo = {
 const LEARNER = 1;
 
 /** Throws `MalformedFrame` if the frame is not a valid query. */
-export function checkQuery(frame: Frame): void {
+export function checkQuery(frame: PeerFrame): void {
   if (createReader(frame).u32le() !== MAGIC) throw new MalformedFrame('a query without magic number');
 }
 
@@ -53,7 +53,7 @@ export function encodeClusterInfo(
 }
 
 /** Throws `MalformedFrame`. Later versions may add fields to the end; they are ignored. */
-function decodeClusterInfo(frame: Frame): ClusterInfo {
+function decodeClusterInfo(frame: PeerFrame): ClusterInfo {
   if (frame.type !== FRAME.clusterInfo)
     throw new MalformedFrame(`expected cluster info, got frame ${frame.type}`);
   const reader = createReader(frame);

@@ -4,7 +4,7 @@
  */
 import { assert, assertNever, ByteReader, type ByteWriter } from '@muster/base';
 import type { PeerMessage } from '@muster/member';
-import type { ConfState, Entry, Message, MessageType, ProposalRefusal, SnapshotMeta } from '@muster/raft';
+import type { ConfState, LogEntry, Message, MessageType, ProposalRefusal, SnapshotMeta } from '@muster/raft';
 import { MalformedFrame } from './frames.ts';
 import { PEER_LIMITS } from './limits.ts';
 
@@ -243,7 +243,7 @@ function decodeAppend(reader: ByteReader, base: Addressed): Message {
   if (2 * count > reader.remaining)
     throw new MalformedFrame(`a list of ${count} in ${reader.remaining} bytes`);
   if (!Number.isSafeInteger(prevIndex + count)) throw new MalformedFrame('an entry index exceeds 2^53 - 1');
-  const entries: Entry[] = [];
+  const entries: LogEntry[] = [];
   for (let i = 1; i <= count; i++) {
     const term = reader.varint();
     const { type, data } = decodeData(reader);
@@ -259,12 +259,12 @@ function decodeRefusal(code: number): ProposalRefusal {
 }
 
 /** The lowest bit of the length marks a `config` entry. */
-function encodeData(writer: ByteWriter, entry: Pick<Entry, 'type' | 'data'>): void {
+function encodeData(writer: ByteWriter, entry: Pick<LogEntry, 'type' | 'data'>): void {
   writer.varint(entry.data.length * 2 + (entry.type === 'config' ? 1 : 0));
   writer.raw(entry.data);
 }
 
-function decodeData(reader: ByteReader): Pick<Entry, 'type' | 'data'> {
+function decodeData(reader: ByteReader): Pick<LogEntry, 'type' | 'data'> {
   const tagged = reader.varint();
   return { type: tagged % 2 === 1 ? 'config' : 'normal', data: reader.raw(Math.floor(tagged / 2)) };
 }

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Clock, Timer } from '@muster/base';
 import { tlsReason } from '@muster/http-server';
-import { FRAME, type Frame, FrameReader, MalformedFrame } from './frames.ts';
+import { FRAME, MalformedFrame, type PeerFrame, PeerFrameReader } from './frames.ts';
 import { decodeGoodbye, encodeGoodbye, type Goodbye } from './handshake.ts';
 import type { PeerLimits } from './limits.ts';
 
@@ -21,7 +21,7 @@ export function describeEnd(end: SocketEnd): string {
 
 export type FramedSocketHandlers = {
   /** Not called for goodbyes. May throw `MalformedFrame`. */
-  readonly onFrame: (frame: Frame) => void;
+  readonly onFrame: (frame: PeerFrame) => void;
   /** Called at most once, and never after `goodbye` or `destroy`. */
   readonly onEnd: (end: SocketEnd) => void;
 };
@@ -34,7 +34,7 @@ export class FramedSocket {
   readonly #clock: Clock;
   readonly #limits: PeerLimits;
   #handlers: FramedSocketHandlers;
-  readonly #reader: FrameReader;
+  readonly #reader: PeerFrameReader;
   #lingering: Timer | undefined;
   #over = false;
   /** How many more bytes may arrive after the end. */
@@ -48,7 +48,7 @@ export class FramedSocket {
     this.#clock = clock;
     this.#limits = limits;
     this.#handlers = handlers;
-    this.#reader = new FrameReader(limits.handshakeFrameBytes);
+    this.#reader = new PeerFrameReader(limits.handshakeFrameBytes);
     this.#discardable = limits.handshakeFrameBytes;
     this.lastHeardMs = clock.nowMs();
     socket.setNoDelay(true);

@@ -7,10 +7,10 @@ import {
   batchMessages,
   buildFrame,
   FRAME,
-  type Frame,
-  FrameReader,
   frameHead,
   MalformedFrame,
+  type PeerFrame,
+  PeerFrameReader,
 } from './frames.ts';
 import {
   decodeAnswer,
@@ -25,9 +25,9 @@ import {
 const MAX = 4096;
 
 /** Feeds the stream in pieces cut at the given lengths. */
-function read(stream: Uint8Array, cuts: readonly number[], maxBytes = MAX): Frame[] {
-  const reader = new FrameReader(maxBytes);
-  const frames: Frame[] = [];
+function read(stream: Uint8Array, cuts: readonly number[], maxBytes = MAX): PeerFrame[] {
+  const reader = new PeerFrameReader(maxBytes);
+  const frames: PeerFrame[] = [];
   let at = 0;
   for (let i = 0; at < stream.length; i++) {
     const length = cuts.length === 0 ? stream.length : Math.max(1, cuts[i % cuts.length] as number);
@@ -106,7 +106,7 @@ describe('frames', () => {
 });
 
 describe('the handshake', () => {
-  const one = (bytes: Uint8Array): Frame => read(bytes, [])[0] as Frame;
+  const one = (bytes: Uint8Array): PeerFrame => read(bytes, [])[0] as PeerFrame;
   const self = { clusterId: 5n, id: 2n, serverVersion: '0.1.0', epochs: () => [10n, 9n], processId: 1n };
   const refusal = (change: Partial<Hello>, knows = true) =>
     findRefusal({ ...hello, ...change }, self, () => (knows ? 'member' : 'unknown'));

@@ -26,14 +26,14 @@ export const FRAME = {
 
 export const FRAME_HEADER_BYTES = 8;
 
-export type Frame = { readonly type: number; readonly payload: Uint8Array };
+export type PeerFrame = { readonly type: number; readonly payload: Uint8Array };
 
 /** The peer broke the protocol. This error closes the one connection and nothing else. */
 export class MalformedFrame extends Error {
   override readonly name = 'MalformedFrame';
 }
 
-export const createReader = (frame: Frame): ByteReader => new ByteReader(frame.payload, MalformedFrame);
+export const createReader = (frame: PeerFrame): ByteReader => new ByteReader(frame.payload, MalformedFrame);
 
 export function readText(reader: ByteReader): string {
   const bytes = reader.bytes();
@@ -68,7 +68,7 @@ export function buildFrame(type: number, fill?: (writer: ByteWriter) => void): U
  * Cuts a byte stream into frames. A frame that lies whole in one chunk is handed out as a view of it; one that spans
  * chunks is gathered in a buffer of exactly its size.
  */
-export class FrameReader {
+export class PeerFrameReader {
   /** The limit is raised after the handshake. */
   maxBytes: number;
   readonly #header = new Uint8Array(FRAME_HEADER_BYTES);
@@ -81,7 +81,7 @@ export class FrameReader {
   }
 
   /** Calls `take` for every frame completed by `chunk`, until it returns false. Throws `MalformedFrame`. */
-  push(chunk: Uint8Array, take: (frame: Frame) => boolean): void {
+  push(chunk: Uint8Array, take: (frame: PeerFrame) => boolean): void {
     let at = 0;
     while (at < chunk.length) {
       if (this.#headerLength < FRAME_HEADER_BYTES) {
@@ -116,7 +116,7 @@ export class FrameReader {
     return length;
   }
 
-  #finish(body: Uint8Array): Frame {
+  #finish(body: Uint8Array): PeerFrame {
     const expected = new DataView(this.#header.buffer).getUint32(4, true);
     this.#headerLength = 0;
     this.#body = undefined;
@@ -130,7 +130,7 @@ export class FrameReader {
 }
 
 /** The messages of a batch, each a u32 length and its bytes. Throws `MalformedFrame` when one overruns it. */
-export function* batchMessages(frame: Frame): Generator<Uint8Array> {
+export function* batchMessages(frame: PeerFrame): Generator<Uint8Array> {
   const reader = createReader(frame);
   while (reader.remaining > 0) yield reader.raw(reader.u32le());
 }

@@ -2,7 +2,7 @@
 
 import { idText } from '@muster/base';
 import type { NodeId } from '@muster/raft';
-import { buildFrame, createReader, FRAME, type Frame, MalformedFrame, readText } from './frames.ts';
+import { buildFrame, createReader, FRAME, MalformedFrame, type PeerFrame, readText } from './frames.ts';
 import { PEER_LIMITS } from './limits.ts';
 
 /**
@@ -56,7 +56,7 @@ const REFUSALS = [
   'duplicate-id',
 ] as const;
 type RefusalCode = (typeof REFUSALS)[number];
-export type Refusal = { readonly code: RefusalCode; readonly reason: string };
+export type HandshakeRefusal = { readonly code: RefusalCode; readonly reason: string };
 
 /** The reasons for closing a connection deliberately. A peer that closes without one is presumed dead. */
 const GOODBYES = ['stopping', 'replaced', 'reconnect', 'silent', 'malformed', 'removed'] as const;
@@ -81,7 +81,7 @@ export function encodeHello(hello: Hello): Uint8Array {
 }
 
 /** Later versions may add fields to the end of a hello; they are ignored. */
-export function decodeHello(frame: Frame): Hello {
+export function decodeHello(frame: PeerFrame): Hello {
   const reader = createReader(frame);
   if (frame.type !== FRAME.hello || reader.u32le() !== MAGIC) {
     throw new MalformedFrame('not a Muster peer: the handshake does not begin with its magic number');
@@ -112,7 +112,7 @@ export function encodeWelcome(welcome: Welcome): Uint8Array {
   });
 }
 
-export function encodeRefusal(refusal: Refusal): Uint8Array {
+export function encodeRefusal(refusal: HandshakeRefusal): Uint8Array {
   return buildFrame(FRAME.refuse, (writer) => {
     writer.u8(REFUSALS.indexOf(refusal.code));
     writer.text(refusal.reason.slice(0, PEER_LIMITS.textBytes / 4));
@@ -121,9 +121,9 @@ export function encodeRefusal(refusal: Refusal): Uint8Array {
 
 type HandshakeAnswer =
   | { readonly type: 'welcome'; readonly welcome: Welcome }
-  | { readonly type: 'refused'; readonly refusal: Refusal };
+  | { readonly type: 'refused'; readonly refusal: HandshakeRefusal };
 
-export function decodeAnswer(frame: Frame): HandshakeAnswer {
+export function decodeAnswer(frame: PeerFrame): HandshakeAnswer {
   const reader = createReader(frame);
   if (frame.type === FRAME.welcome) {
     const version = reader.varint();
@@ -140,7 +140,7 @@ export function encodeGoodbye(why: Goodbye): Uint8Array {
   return buildFrame(FRAME.goodbye, (writer) => writer.u8(GOODBYES.indexOf(why)));
 }
 
-export function decodeGoodbye(frame: Frame): Goodbye {
+export function decodeGoodbye(frame: PeerFrame): Goodbye {
   const reader = createReader(frame);
   return GOODBYES[reader.u8()] ?? 'stopping';
 }
@@ -162,7 +162,7 @@ export type Self = {
 export function otherStore(
   { from, epochs: theirs }: Pick<Hello, 'from' | 'epochs'>,
   self: Self,
-): Refusal | undefined {
+): HandshakeRefusal | undefined {
   const ours = self.epochs();
   const our = ours[0];
   const their = theirs[0];
@@ -181,7 +181,7 @@ export function findRefusal(
   hello: Hello,
   self: Self,
   standing: (sender: NodeId) => 'member' | 'removed' | 'unknown',
-): Refusal | undefined {
+): HandshakeRefusal | undefined {
   if (hello.versionMin > PROTOCOL_VERSION || hello.versionMax < PROTOCOL_VERSION_MIN) {
     const theirs = `${hello.versionMin} to ${hello.versionMax}`;
     const ours = `${PROTOCOL_VERSION_MIN} to ${PROTOCOL_VERSION}`;

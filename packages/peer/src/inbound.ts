@@ -6,16 +6,16 @@ import { checkQuery } from './cluster-info.ts';
 import { decodePeerMessage } from './codec.ts';
 import type { PeerEnv } from './env.ts';
 import { FramedSocket, type SocketEnd } from './framed-socket.ts';
-import { batchMessages, buildFrame, FRAME, type Frame, MalformedFrame } from './frames.ts';
+import { batchMessages, buildFrame, FRAME, MalformedFrame, type PeerFrame } from './frames.ts';
 import {
   decodeHello,
   encodeRefusal,
   encodeWelcome,
   findRefusal,
   type Goodbye,
+  type HandshakeRefusal,
   type Hello,
   otherStore,
-  type Refusal,
   versionSpokenWith,
 } from './handshake.ts';
 import { handshakeLimiter } from './handshake-limiter.ts';
@@ -155,7 +155,7 @@ export class Inbound {
     this.#pending.delete(link);
   }
 
-  #onHello(link: FramedSocket, frame: Frame): void {
+  #onHello(link: FramedSocket, frame: PeerFrame): void {
     const { env } = this.#host;
     if (frame.type === FRAME.query) return this.#onQuery(link, frame);
     const hello = decodeHello(frame);
@@ -183,7 +183,7 @@ export class Inbound {
     else this.#receiveMessages(link, hello);
   }
 
-  #onQuery(link: FramedSocket, frame: Frame): void {
+  #onQuery(link: FramedSocket, frame: PeerFrame): void {
     checkQuery(frame);
     const answer = (): void => {
       this.#settle(link);
@@ -206,7 +206,7 @@ export class Inbound {
    * process's connection has then been silent for a while. The process that answers at the member's URL always wins,
    * because the other one may have connected while it was down.
    */
-  #duplicateId({ from, processId }: Hello): Refusal | undefined {
+  #duplicateId({ from, processId }: Hello): HandshakeRefusal | undefined {
     const { clock, limits } = this.#host.env;
     const first = this.#bySender.get(from);
     const known = first && this.#hellos.get(first)?.processId;
@@ -219,7 +219,7 @@ export class Inbound {
     return { code: 'duplicate-id', reason };
   }
 
-  #busy(hello: Hello): Refusal | undefined {
+  #busy(hello: Hello): HandshakeRefusal | undefined {
     if (hello.kind !== 'snapshot') return undefined;
     if (this.#receivers.has(hello.from))
       return { code: 'busy', reason: 'a snapshot from this sender is already being received' };
@@ -250,7 +250,7 @@ export class Inbound {
     });
   }
 
-  #onFrame(link: FramedSocket, from: NodeId, frame: Frame): void {
+  #onFrame(link: FramedSocket, from: NodeId, frame: PeerFrame): void {
     if (frame.type === FRAME.batch) {
       if (this.#dropIfOtherStore(from, link)) return;
       for (const bytes of batchMessages(frame)) {
@@ -302,7 +302,7 @@ export class Inbound {
     if (!this.#bySender.has(sender) && !this.#receivers.has(sender)) this.#host.onSenderGone(sender);
   }
 
-  #logRefusal(who: string, refusal: Refusal): void {
+  #logRefusal(who: string, refusal: HandshakeRefusal): void {
     if (this.#refused.get(who) === refusal.reason) return;
     const { clock, log } = this.#host.env;
     const admitted = this.#refusals.admit(clock.nowMs());

@@ -4,7 +4,7 @@ import type { NodeId } from '@muster/raft';
 import { encodePeerMessage, peerMessageBytes } from './codec.ts';
 import type { PeerEnv } from './env.ts';
 import { describeEnd, FramedSocket, type FramedSocketHandlers, type SocketEnd } from './framed-socket.ts';
-import { beginFrame, buildFrame, createReader, endFrame, FRAME, type Frame } from './frames.ts';
+import { beginFrame, buildFrame, createReader, endFrame, FRAME, type PeerFrame } from './frames.ts';
 import {
   type ConnectionKind,
   decodeAnswer,
@@ -253,7 +253,7 @@ export class Outbound {
     });
   }
 
-  #onProbeAnswer(frame: Frame): void {
+  #onProbeAnswer(frame: PeerFrame): void {
     const answer = decodeAnswer(frame);
     if (answer.type === 'refused') return this.#onProbeFailed(`refused: ${answer.refusal.reason}`);
     const probe = this.#probe;
@@ -284,7 +284,7 @@ export class Outbound {
     this.#probe = undefined;
   }
 
-  #onFrame(frame: Frame): void {
+  #onFrame(frame: PeerFrame): void {
     const state = this.#state;
     if (state.at === 'dialing') this.#onAnswer(frame, state);
     if (state.at !== 'up' || frame.type !== FRAME.pong) return;
@@ -293,7 +293,7 @@ export class Outbound {
     this.#env.onRoundTrip(this.peer, this.#env.clock.nowMs() - this.#ping.sentMs);
   }
 
-  #onAnswer(frame: Frame, state: State & { at: 'dialing' }): void {
+  #onAnswer(frame: PeerFrame, state: State & { at: 'dialing' }): void {
     const answer = decodeAnswer(frame);
     if (answer.type === 'refused') {
       const { code, reason } = answer.refusal;

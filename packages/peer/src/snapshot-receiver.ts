@@ -4,7 +4,7 @@ import type { NodeId } from '@muster/raft';
 import { decodeRaftMessage, encodeRaftMessage } from './codec.ts';
 import type { PeerEnv } from './env.ts';
 import { describeEnd, type FramedSocket } from './framed-socket.ts';
-import { buildFrame, createReader, FRAME, type Frame, MalformedFrame, readText } from './frames.ts';
+import { buildFrame, createReader, FRAME, MalformedFrame, type PeerFrame, readText } from './frames.ts';
 import { PEER_LIMITS } from './limits.ts';
 
 /** The first frame of a snapshot transfer. */
@@ -25,7 +25,7 @@ export function encodeSnapshotHead(head: SnapshotHead): Uint8Array {
   });
 }
 
-function decodeSnapshotHead(frame: Frame): SnapshotHead {
+function decodeSnapshotHead(frame: PeerFrame): SnapshotHead {
   if (frame.type !== FRAME.snapshotHead)
     throw new MalformedFrame(`expected a snapshot, got frame ${frame.type}`);
   const reader = createReader(frame);
@@ -46,7 +46,7 @@ function encodeSnapshotResult(problem: string): Uint8Array {
   );
 }
 
-export function decodeSnapshotResult(frame: Frame): string {
+export function decodeSnapshotResult(frame: PeerFrame): string {
   if (frame.type !== FRAME.snapshotResult)
     throw new MalformedFrame(`expected a result, got frame ${frame.type}`);
   return readText(createReader(frame));
@@ -61,7 +61,7 @@ export class SnapshotReceiver {
   readonly #from: NodeId;
   readonly #link: FramedSocket;
   readonly #finished: () => void;
-  readonly #frames: Frame[] = [];
+  readonly #frames: PeerFrame[] = [];
   #working = false;
   #over = false;
   #head: SnapshotHead | undefined;
@@ -88,7 +88,7 @@ export class SnapshotReceiver {
     this.#end(reason);
   }
 
-  #onFrame(frame: Frame): void {
+  #onFrame(frame: PeerFrame): void {
     this.#frames.push(frame);
     this.#link.pause();
     if (!this.#working) void this.#work();
@@ -114,7 +114,7 @@ export class SnapshotReceiver {
     }
   }
 
-  async #take(frame: Frame): Promise<void> {
+  async #take(frame: PeerFrame): Promise<void> {
     if (this.#head === undefined) {
       const head = decodeSnapshotHead(frame);
       if (head.message.from !== this.#from || head.message.to !== this.#env.self.id) {

@@ -3,7 +3,7 @@ import type { SnapshotMessage, SnapshotSource } from '@muster/member';
 import type { NodeId } from '@muster/raft';
 import type { PeerEnv } from './env.ts';
 import { describeEnd, FramedSocket } from './framed-socket.ts';
-import { buildFrame, FRAME, type Frame, frameHead } from './frames.ts';
+import { buildFrame, FRAME, frameHead, type PeerFrame } from './frames.ts';
 import { decodeAnswer } from './handshake.ts';
 import { openSocket } from './open-socket.ts';
 import { helloTo } from './outbound.ts';
@@ -11,7 +11,7 @@ import type { PeerAddress } from './peer-url.ts';
 import { decodeSnapshotResult, encodeSnapshotHead } from './snapshot-receiver.ts';
 
 /** Streams one snapshot over a connection of its own. `send` settles when the receiver reports the result. */
-export class SnapshotSender {
+export class SnapshotUpload {
   readonly #env: PeerEnv;
   readonly #to: NodeId;
   readonly #name: string;
@@ -19,7 +19,7 @@ export class SnapshotSender {
   #link: FramedSocket | undefined;
   #stall: Timer | undefined;
   /** The receiver sends two frames: the handshake response, and the result, which may come at any time. */
-  readonly #frames: Frame[] = [];
+  readonly #frames: PeerFrame[] = [];
   #failure: Error | undefined;
   /** Makes `#until` look again. */
   #wake = (): void => {};
@@ -93,9 +93,9 @@ export class SnapshotSender {
     if (early) throw new Error(`the receiver refused the snapshot: ${decodeSnapshotResult(early)}`);
   }
 
-  async #nextFrame(): Promise<Frame> {
+  async #nextFrame(): Promise<PeerFrame> {
     await this.#until(() => this.#frames.length > 0);
-    return this.#frames.shift() as Frame;
+    return this.#frames.shift() as PeerFrame;
   }
 
   /** Waits for a step of the transfer. Throws if the connection ends or the transfer stalls first. */

@@ -11,7 +11,7 @@ import { Inbound } from './inbound.ts';
 import { PEER_LIMITS, type PeerLimits } from './limits.ts';
 import { Outbound, type PeerStats } from './outbound.ts';
 import type { PeerAddress } from './peer-url.ts';
-import { SnapshotSender } from './snapshot-sender.ts';
+import { SnapshotUpload } from './snapshot-sender.ts';
 
 type TcpPeerTransportOptions = Pick<PeerEnv, 'clock' | 'prng' | 'log' | 'snapshots'> & {
   readonly clusterId: bigint;
@@ -50,7 +50,7 @@ export class TcpPeerTransport implements PeerTransport {
   readonly #outbound = new Map<NodeId, Outbound>();
   /** Senders from this cluster that `setPeers` has not named yet. */
   readonly #unknownPeers = new Set<NodeId>();
-  readonly #senders = new Map<NodeId, SnapshotSender>();
+  readonly #senders = new Map<NodeId, SnapshotUpload>();
   readonly #servers: Server[] = [];
   #handler: ((event: PeerEvent) => void) | undefined;
   #ticker: Timer | undefined;
@@ -167,7 +167,7 @@ export class TcpPeerTransport implements PeerTransport {
     const refuse = (reason: string) => this.#env.clock.defer(() => done(new Error(reason)));
     if (address === undefined || this.#closed) return refuse(`member ${idText(to)} is not a peer`);
     if (this.#senders.has(to)) return refuse(`a snapshot is already on its way to member ${idText(to)}`);
-    const sender = new SnapshotSender(this.#env, to, message, name);
+    const sender = new SnapshotUpload(this.#env, to, message, name);
     this.#senders.set(to, sender);
     // Defer `done`, so that an exception in it is not swallowed by this promise.
     const settle = (error?: Error): void => {

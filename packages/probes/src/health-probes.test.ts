@@ -6,7 +6,7 @@ import net, { type AddressInfo, type Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { type TestContext, test } from 'node:test';
-import { type ProbeTarget, probeGrpc, probeHttp, probeTcp, type Verdict } from './health-probes.ts';
+import { type HealthVerdict, type ProbeTarget, probeGrpc, probeHttp, probeTcp } from './health-probes.ts';
 
 /** The test ends only when the server has closed, so a probe that leaves its connection open makes it hang. */
 async function serve(t: TestContext, server: net.Server): Promise<ProbeTarget> {
@@ -15,7 +15,7 @@ async function serve(t: TestContext, server: net.Server): Promise<ProbeTarget> {
   return { host: '127.0.0.1', port: (server.address() as AddressInfo).port, timeoutMs: 20_000 };
 }
 
-const brief = ({ health, reason }: Verdict) => `${health}: ${reason.replace(/^.*? at \S+ /, '')}`;
+const brief = ({ health, reason }: HealthVerdict) => `${health}: ${reason.replace(/^.*? at \S+ /, '')}`;
 const ignoreErrors = (socket: Socket) => void socket.on('error', () => {}).resume();
 
 test('the status decides, in HTTP/1.1 and HTTP/2, without waiting for the body', async (t) => {

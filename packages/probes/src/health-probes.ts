@@ -27,7 +27,7 @@ export type ProbeTarget = {
   readonly headers?: Readonly<Record<string, string>>;
 };
 
-export type Verdict = {
+export type HealthVerdict = {
   readonly health: 'passing' | 'warning' | 'critical';
   /** What was asked and what came of it, such as `GET /healthz at 10.0.0.7:8080: status 503`. */
   readonly reason: string;
@@ -71,7 +71,7 @@ const PORT = /:\d+$/;
 const NO_ALPN_MATCH = /NO_APPLICATION_PROTOCOL$/;
 
 /** The verdict is `passing` if the port accepts a connection. Nothing is sent. */
-export function probeTcp(target: ProbeTarget): Promise<Verdict> {
+export function probeTcp(target: ProbeTarget): Promise<HealthVerdict> {
   return probe('TCP', target, async (signal) => {
     const socket = connect({ host: target.host, port: target.port, lookup: target.lookup });
     signal.addEventListener('abort', () => hangUp(socket, target.timeoutMs));
@@ -92,7 +92,7 @@ export function hangUp(socket: Socket, timeoutMs: number): void {
  * Requests `path` in HTTP/1.1, or in HTTP/2 if the server does not speak that or `isHttp2` is set. A status from 200 to 299
  * is `passing`, 429 is `warning`, and anything else is `critical`. It follows redirects that stay on the target, and reads no body.
  */
-export function probeHttp(target: ProbeTarget, path: string, isHttp2 = false): Promise<Verdict> {
+export function probeHttp(target: ProbeTarget, path: string, isHttp2 = false): Promise<HealthVerdict> {
   return probe(`GET ${path}`, target, async (signal) => {
     const { status, redirects, isAway, ...head } = await followRedirects(target, path, isHttp2, signal);
     head.body.resume();
@@ -168,7 +168,7 @@ function resolveRedirect(target: ProbeTarget, from: string, location: string): s
  * Calls `grpc.health.v1.Health/Check` (https://grpc.io/docs/guides/health-checking/). Only `SERVING` is `passing`.
  * The empty `service` stands for the whole server.
  */
-export function probeGrpc(target: ProbeTarget, service = ''): Promise<Verdict> {
+export function probeGrpc(target: ProbeTarget, service = ''): Promise<HealthVerdict> {
   return probe(`gRPC health check${service && ` of ${service}`}`, target, async (signal) => {
     const { headers, stream, trailers } = await requestHttp2(
       target,
@@ -193,7 +193,7 @@ export function probeGrpc(target: ProbeTarget, service = ''): Promise<Verdict> {
  * Finds out whether a server has loaded its application, without knowing anything of that application. The verdict is `passing` for
  * any status but 503, and for a TLS server that asks for a client's certificate. It follows no redirect.
  */
-export function probeHttpAnswer(target: ProbeTarget, path: string, isHttp2 = false): Promise<Verdict> {
+export function probeHttpAnswer(target: ProbeTarget, path: string, isHttp2 = false): Promise<HealthVerdict> {
   return probe(`GET ${path}`, target, async (signal) => {
     try {
       const { status, body } = await requestHead(target, path, isHttp2, signal);
@@ -210,7 +210,7 @@ export function probeHttpAnswer(target: ProbeTarget, path: string, isHttp2 = fal
 }
 
 /** Does the same for gRPC. Only `UNAVAILABLE` and `NOT_SERVING` count as 503, so a server needs no health service. */
-export function probeGrpcAnswer(target: ProbeTarget): Promise<Verdict> {
+export function probeGrpcAnswer(target: ProbeTarget): Promise<HealthVerdict> {
   return probe('gRPC health check', target, async (signal) => {
     try {
       const { headers, stream, trailers } = await requestHttp2(target, GRPC_CHECK, checkRequest(''), signal);
@@ -234,7 +234,7 @@ export function probeGrpcAnswer(target: ProbeTarget): Promise<Verdict> {
 }
 
 /** An alert is all the answer that a server gives to a client that it does not admit. Any other error is thrown again. */
-function acceptTlsAlert(error: unknown): Verdict {
+function acceptTlsAlert(error: unknown): HealthVerdict {
   const reason = describeError(error);
   if (!/\balert\b/.test(reason)) throw error;
   return { health: 'passing', reason };
@@ -244,8 +244,8 @@ function acceptTlsAlert(error: unknown): Verdict {
 async function probe(
   what: string,
   target: ProbeTarget,
-  ask: (signal: AbortSignal) => Promise<Verdict>,
-): Promise<Verdict> {
+  ask: (signal: AbortSignal) => Promise<HealthVerdict>,
+): Promise<HealthVerdict> {
   const ended = new AbortController();
   // Each request of a chain of redirects listens.
   setMaxListeners(0, ended.signal);
@@ -255,7 +255,7 @@ async function probe(
     timer = setTimeout(() => reject(new Error(`no answer within ${target.timeoutMs} ms`)), target.timeoutMs);
   });
   const verdict = await Promise.race([ask(ended.signal), late]).catch(
-    (error): Verdict => ({ health: 'critical', reason: describeError(error) }),
+    (error): HealthVerdict => ({ health: 'critical', reason: describeError(error) }),
   );
   clearTimeout(timer);
   ended.abort();

@@ -3,6 +3,7 @@ export { formatConfirmation, formatQuestion, QUESTION_HEADER } from './confirmat
 export { sharedLookup } from './dns-lookup.ts';
 export {
   fetchPage,
+  type HealthVerdict,
   hangUp,
   type ProbeTarget,
   probeGrpc,
@@ -10,7 +11,6 @@ export {
   probeHttp,
   probeHttpAnswer,
   probeTcp,
-  type Verdict,
 } from './health-probes.ts';
 export { ServerConfirmation } from './server-confirmation.ts';
 export { createTcpProbe } from './tcp-probe.ts';

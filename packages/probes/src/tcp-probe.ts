@@ -7,7 +7,7 @@ import {
   type Dial,
   type DialResult,
   INSTANCE_CONNECT_TIMEOUT_MS,
-  type Probe,
+  type PortProbe,
 } from '@muster/services';
 import { hangUp } from './health-probes.ts';
 import { runDirectly, type Untraced } from './untraced.ts';
@@ -16,7 +16,7 @@ import { runDirectly, type Untraced } from './untraced.ts';
 const PROBE_CONCURRENCY = 32;
 
 /** Returns a probe that opens TCP connections, a bounded number at a time. */
-export function createTcpProbe(untraced: Untraced = runDirectly): Probe {
+export function createTcpProbe(untraced: Untraced = runDirectly): PortProbe {
   const limiter = new Limiter({ concurrency: PROBE_CONCURRENCY });
   const probe = createProbe(createDial(untraced), { nowMs: () => performance.now() });
   return (url, done) => {

@@ -1,5 +1,5 @@
 /**
- * Every reason for which the proxy answers 403. `findDestination` calls the three checks in this order, and each throws a `Refusal`.
+ * Every reason for which the proxy answers 403. `findDestination` calls the three checks in this order, and each throws a `ProxyRefusal`.
  *
  * 1. `checkPage`: "a page of … may not use this proxy". A browser lets a page of any site send requests to loopback.
  * 2. `checkHost`: "… is not a name of this proxy". A site can point its own name at the proxy, which is called DNS rebinding.
@@ -12,8 +12,8 @@
 import { isIP } from 'node:net';
 import { SERVICE_HEADER } from '@muster/calls';
 import { isLoopback, isWildcard, parseUrl } from '@muster/contract';
-import { isGrpc, type ParsedHeaders, Refusal, type RequestHead } from './exchange.ts';
-import type { Listener, ProxyIdentity } from './listener.ts';
+import { isGrpc, type ParsedHeaders, ProxyRefusal, type ProxyRequestHead } from './exchange.ts';
+import type { ProxyIdentity, ProxyListener } from './listener.ts';
 import { parseTarget, type RequestTarget } from './request-target.ts';
 
 /** Without TLS, browsers send `Sec-Fetch-Site` only to these hosts, which they call potentially trustworthy. */
@@ -25,9 +25,9 @@ const PAGE_REMEDY =
 
 /** Refuses a request that a browser has sent for a page of a foreign site. */
 export function checkPage(
-  request: RequestHead,
+  request: ProxyRequestHead,
   target: RequestTarget,
-  listener: Listener,
+  listener: ProxyListener,
   proxy: ProxyIdentity,
 ): void {
   const headers = request.parsedHeaders;
@@ -65,9 +65,9 @@ function describeSetting(origin: string): string {
 
 /** Refuses a `Host` that a foreign site may own. `isImported` says that the request names its service as other clusters do. */
 export function checkHost(
-  request: RequestHead,
+  request: ProxyRequestHead,
   target: RequestTarget,
-  listener: Listener,
+  listener: ProxyListener,
   proxy: ProxyIdentity,
   isImported: boolean,
 ): void {
@@ -86,14 +86,18 @@ export function checkHost(
 }
 
 /** Refuses a request for a host that is no service, if other machines can reach the listener. */
-export function checkRelay(url: URL, listener: Listener): void {
+export function checkRelay(url: URL, listener: ProxyListener): void {
   if (listener.isLoopback) return;
 
   throw forbid(`${url.host} is no service, and this proxy relays other hosts only on loopback`);
 }
 
 /** Refuses a browser at a service of plain TCP, whatever its page, because the connection's later requests would pass unchecked. */
-export function checkPlainRequest(request: RequestHead, listener: Listener, proxy: ProxyIdentity): void {
+export function checkPlainRequest(
+  request: ProxyRequestHead,
+  listener: ProxyListener,
+  proxy: ProxyIdentity,
+): void {
   const headers = request.parsedHeaders;
   if (isFromBrowser(headers) || headers.origin !== undefined || headers['sec-fetch-site'] !== undefined)
     throw forbid(
@@ -104,15 +108,15 @@ export function checkPlainRequest(request: RequestHead, listener: Listener, prox
   if (headers.host) checkHost(request, parseTarget(request), listener, proxy, false);
 }
 
-function forbid(detail: string): Refusal {
-  return new Refusal(403, 'PERMISSION_DENIED', detail);
+function forbid(detail: string): ProxyRefusal {
+  return new ProxyRefusal(403, 'PERMISSION_DENIED', detail);
 }
 
 /** Whether a page of another site may have caused the request. The first rule that applies decides. */
 function mayBeCrossSite(
   headers: ParsedHeaders,
   target: RequestTarget,
-  listener: Listener,
+  listener: ProxyListener,
   proxy: ProxyIdentity,
 ): boolean {
   const site = headers['sec-fetch-site'];
@@ -139,7 +143,7 @@ function isFromBrowser(headers: ParsedHeaders): boolean {
 /** Whether the host is an address of this machine such as `0.0.0.0`, or an unknown name that has led the client to loopback. */
 function namesThisMachine(
   { form, name, port }: RequestTarget,
-  listener: Listener,
+  listener: ProxyListener,
   proxy: ProxyIdentity,
 ): boolean {
   if (isLoopback(name) || isWildcard(name)) return true;
@@ -183,11 +187,11 @@ function isPrivateName({ name, domain }: RequestTarget): boolean {
 }
 
 /** A reverse proxy in front of an upstream port keeps its own `Host`. A page's `Host` would have the port of the listener. */
-function isFromReverseProxy({ port = 80 }: RequestTarget, listener: Listener): boolean {
+function isFromReverseProxy({ port = 80 }: RequestTarget, listener: ProxyListener): boolean {
   return listener.service !== undefined && port !== listener.port;
 }
 
 /** Browsers speak no gRPC over HTTP/2 without TLS. Another cluster's proxy has checked the host already, and no page can send `Via`. */
-function isFromOtherCluster(request: RequestHead): boolean {
+function isFromOtherCluster(request: ProxyRequestHead): boolean {
   return isGrpc(request) || request.parsedHeaders.via?.includes(' muster-') === true;
 }

@@ -1,5 +1,5 @@
 /** Describes a client's request to undici, which sends it on to an instance or to another host. */
-import type { CallOptions } from '@muster/calls';
+import type { DispatcherCallOptions } from '@muster/calls';
 import { chooseConnection } from './connection-logins.ts';
 import { type Exchange, filterTrailers, isGrpc } from './exchange.ts';
 import type { RequestTarget } from './request-target.ts';
@@ -9,7 +9,7 @@ export function buildCallOptions(
   exchange: Exchange,
   target: RequestTarget,
   destination: string,
-): CallOptions & { headers: string[] } {
+): DispatcherCallOptions & { headers: string[] } {
   const { method, headers, parsedHeaders, body } = exchange;
   const isStreamed = body !== null && !Buffer.isBuffer(body);
   const isGrpcCall = isGrpc(exchange);

@@ -3,12 +3,12 @@
  * and the two end together.
  */
 import { DedicatedConnection, logsInConnection } from '@muster/calls';
-import type { ClientConnection, Exchange } from './exchange.ts';
+import type { DownstreamConnection, Exchange } from './exchange.ts';
 
 /** A client's connection is ended once it has logged in at this many destinations. */
 const DESTINATIONS_MAX = 16;
 
-const logins = new WeakMap<ClientConnection, Map<string, DedicatedConnection>>();
+const logins = new WeakMap<DownstreamConnection, Map<string, DedicatedConnection>>();
 
 /** Returns the connection over which a request must go to a service or an origin, or undefined if it may use the shared pool. */
 export function chooseConnection(exchange: Exchange, destination: string): DedicatedConnection | undefined {
@@ -27,7 +27,7 @@ export function chooseConnection(exchange: Exchange, destination: string): Dedic
   return known;
 }
 
-function dedicateConnection(client: ClientConnection, destination: string): DedicatedConnection {
+function dedicateConnection(client: DownstreamConnection, destination: string): DedicatedConnection {
   const connections = logins.get(client) ?? trackClient(client);
   const connection = new DedicatedConnection(() => client.endWhenIdle());
   connections.set(destination, connection);
@@ -36,7 +36,7 @@ function dedicateConnection(client: ClientConnection, destination: string): Dedi
   return connection;
 }
 
-function trackClient(client: ClientConnection): Map<string, DedicatedConnection> {
+function trackClient(client: DownstreamConnection): Map<string, DedicatedConnection> {
   const connections = new Map<string, DedicatedConnection>();
   logins.set(client, connections);
 

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { type Destination, findDestination } from './destination.ts';
-import { type ParsedHeaders, Refusal, splitHeaders } from './exchange.ts';
-import type { Listener, ProxyIdentity } from './listener.ts';
+import { type ParsedHeaders, ProxyRefusal, splitHeaders } from './exchange.ts';
+import type { ProxyIdentity, ProxyListener } from './listener.ts';
 import { parseTarget } from './request-target.ts';
 
 const PROXY: ProxyIdentity = {
@@ -13,12 +13,12 @@ const PROXY: ProxyIdentity = {
   pseudonym: 'muster-self',
   hasPort: (port) => port === 7878 || port === 7901,
 };
-const LOOPBACK: Listener = { port: 7878, isLoopback: true, allowsLanes: true };
-const PUBLIC: Listener = { port: 7878, isLoopback: false, allowsLanes: false };
-const UPSTREAM: Listener = { ...LOOPBACK, port: 7901, service: 'orders' };
+const LOOPBACK: ProxyListener = { port: 7878, isLoopback: true, allowsLanes: true };
+const PUBLIC: ProxyListener = { port: 7878, isLoopback: false, allowsLanes: false };
+const UPSTREAM: ProxyListener = { ...LOOPBACK, port: 7901, service: 'orders' };
 
 /** By default, a request is `GET /` over HTTP/1.1 with the host `orders.localhost:7878`, and arrives at `LOOPBACK`. */
-type Request = ParsedHeaders & { line?: string; isHttp2?: boolean; at?: Listener; allowed?: string };
+type Request = ParsedHeaders & { line?: string; isHttp2?: boolean; at?: ProxyListener; allowed?: string };
 /** A pattern stands for a refusal, as its status and its text. */
 type Row = [name: string, request: Request, expected: Destination | RegExp];
 
@@ -158,7 +158,7 @@ function decide({
       origins: new Set(allowed?.split(',')),
     });
   } catch (error) {
-    if (error instanceof Refusal) return `${error.status} ${error.message}`;
+    if (error instanceof ProxyRefusal) return `${error.status} ${error.message}`;
     throw error;
   }
 }

@@ -3,8 +3,8 @@ import { HOST_PARAMETER, parseServiceHeader, SERVICE_HEADER } from '@muster/call
 import { DEFAULT_NAMESPACE, isServiceName, LOCAL_CLUSTER, parseUrl } from '@muster/contract';
 import { splitClusterName } from '@muster/services';
 import { checkHost, checkPage, checkRelay } from './access.ts';
-import { isGrpc, Refusal, type RequestHead } from './exchange.ts';
-import type { Listener, ProxyIdentity } from './listener.ts';
+import { isGrpc, ProxyRefusal, type ProxyRequestHead } from './exchange.ts';
+import type { ProxyIdentity, ProxyListener } from './listener.ts';
 import { checkOwnAddressLoop, checkTunnelLoop } from './loops.ts';
 import { formatServiceUrl, type RequestTarget } from './request-target.ts';
 
@@ -26,11 +26,11 @@ export type Destination =
   /** The proxy answers with its page of services. */
   | { readonly kind: 'service-list' };
 
-/** Takes a request through the checks, and returns the first destination that applies. Any step may throw a `Refusal`. */
+/** Takes a request through the checks, and returns the first destination that applies. Any step may throw a `ProxyRefusal`. */
 export function findDestination(
-  request: RequestHead,
+  request: ProxyRequestHead,
   target: RequestTarget,
-  listener: Listener,
+  listener: ProxyListener,
   proxy: ProxyIdentity,
 ): Destination {
   checkPage(request, target, listener, proxy);
@@ -45,11 +45,15 @@ export function findDestination(
   return routeToServiceList(request, target, proxy);
 }
 
-function checkTunnel({ method, isHttp2 }: RequestHead, listener: Listener): void {
+function checkTunnel({ method, isHttp2 }: ProxyRequestHead, listener: ProxyListener): void {
   if (method !== 'CONNECT') return;
 
   if (isHttp2 || listener.service !== undefined)
-    throw new Refusal(405, 'METHOD_NOT_ALLOWED', 'CONNECT needs HTTP/1.1, and the port for all services');
+    throw new ProxyRefusal(
+      405,
+      'METHOD_NOT_ALLOWED',
+      'CONNECT needs HTTP/1.1, and the port for all services',
+    );
 }
 
 /**
@@ -57,9 +61,9 @@ function checkTunnel({ method, isHttp2 }: RequestHead, listener: Listener): void
  * returns the name of that service's local instances, so that no request bounces between clusters.
  */
 function findImportedService(
-  request: RequestHead,
+  request: ProxyRequestHead,
   target: RequestTarget,
-  listener: Listener,
+  listener: ProxyListener,
   proxy: ProxyIdentity,
 ): string | undefined {
   if (target.form !== 'path' || listener.service !== undefined) return undefined;
@@ -68,7 +72,7 @@ function findImportedService(
   if (!name) return undefined;
 
   if (name.namespace !== proxy.namespace)
-    throw new Refusal(
+    throw new ProxyRefusal(
       503,
       'NO_INSTANCE',
       `this proxy serves another namespace: start one with --namespace ${name.namespace}`,
@@ -77,7 +81,7 @@ function findImportedService(
 }
 
 function readImportedName(
-  request: RequestHead,
+  request: ProxyRequestHead,
   target: RequestTarget,
 ): { namespace: string; service: string } | undefined {
   const header = request.parsedHeaders[SERVICE_HEADER];
@@ -93,33 +97,33 @@ function readImportedName(
   return undefined;
 }
 
-function namesService({ domain, form, port }: RequestTarget, listener: Listener): boolean {
+function namesService({ domain, form, port }: RequestTarget, listener: ProxyListener): boolean {
   // A whole URL such as `http://app.localhost:3000/` means another server of this machine.
   if (domain === 'localhost') return form === 'path' || port === listener.port;
   return domain === 'muster';
 }
 
-function routeByHost({ domain, labels }: RequestTarget, listener: Listener): Destination {
+function routeByHost({ domain, labels }: RequestTarget, listener: ProxyListener): Destination {
   if (domain === 'localhost' && labels.includes('.')) return { kind: 'dotted-name', labels };
   return routeToService(labels, undefined, listener);
 }
 
-/** Throws a `Refusal` if no service can have that name. */
+/** Throws a `ProxyRefusal` if no service can have that name. */
 export function routeToService(
   service: string,
   lane: string | undefined,
-  listener: Listener,
+  listener: ProxyListener,
 ): ServiceDestination {
   if (!isServiceName(splitClusterName(service).service))
-    throw new Refusal(400, 'BAD_REQUEST', `${service} is not the name of a service`);
+    throw new ProxyRefusal(400, 'BAD_REQUEST', `${service} is not the name of a service`);
 
   return { kind: 'service', service, lane: listener.allowsLanes ? lane : undefined };
 }
 
-function routeToOtherHost(target: RequestTarget, listener: Listener, proxy: ProxyIdentity): Destination {
+function routeToOtherHost(target: RequestTarget, listener: ProxyListener, proxy: ProxyIdentity): Destination {
   const origin = `${target.scheme}://${target.authority}`;
   const url = parseUrl(origin);
-  if (!url) throw new Refusal(400, 'BAD_REQUEST', `expected a host, got ${origin}`);
+  if (!url) throw new ProxyRefusal(400, 'BAD_REQUEST', `expected a host, got ${origin}`);
 
   checkRelay(url, listener);
   if (target.form === 'tunnel') checkTunnelLoop(url, proxy);
@@ -127,12 +131,16 @@ function routeToOtherHost(target: RequestTarget, listener: Listener, proxy: Prox
   return { kind: 'other-host', url };
 }
 
-function routeToServiceList(request: RequestHead, target: RequestTarget, proxy: ProxyIdentity): Destination {
+function routeToServiceList(
+  request: ProxyRequestHead,
+  target: RequestTarget,
+  proxy: ProxyIdentity,
+): Destination {
   checkOwnAddressLoop(request, proxy);
 
   const isRead = request.method === 'GET' || request.method === 'HEAD';
   if (isRead && request.target === '/') return { kind: 'service-list' };
 
   const example = formatServiceUrl('orders', target.port);
-  throw new Refusal(404, 'NOT_FOUND', `this is a proxy: name a service, as in ${example}`);
+  throw new ProxyRefusal(404, 'NOT_FOUND', `this is a proxy: name a service, as in ${example}`);
 }

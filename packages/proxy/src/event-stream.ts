@@ -1,13 +1,13 @@
 /** Finds the gaps between server-sent events (HTML Standard, 9.2.5), so that a drain can end a stream without cutting an event. */
 import { readHeader } from '@muster/calls';
-import type { Head } from './exchange.ts';
+import type { MessageHead } from './exchange.ts';
 
 const LF = 0x0a;
 const CR = 0x0d;
 const COLON = 0x3a;
 
 /** Whether a response has readable events, and its client will ask again after its end. The answer to a POST ends by itself. */
-export function isEndlessEventStream(method: string, status: number, head: Head): boolean {
+export function isEndlessEventStream(method: string, status: number, head: MessageHead): boolean {
   const { 'content-type': type = '', 'content-length': length } = head.parsedHeaders;
   if (method !== 'GET' || status !== 200 || length !== undefined) return false;
   if (!/^text\/event-stream\b/i.test(type)) return false;

@@ -46,7 +46,7 @@ export type ParsedHeaders = Partial<
 >;
 
 /** The headers of a request or of a response. */
-export type Head = {
+export type MessageHead = {
   /** The headers that are passed on, as alternating names and values, in their original case and order. */
   readonly headers: string[];
   /** The headers that the proxy reads, by lowercase name. The values of a repeated header are joined by commas. */
@@ -54,7 +54,7 @@ export type Head = {
 };
 
 /** Sorts a message's headers, given as alternating names and values, into the headers to pass on and the headers to read. */
-export function splitHeaders(list: readonly string[]): Head {
+export function splitHeaders(list: readonly string[]): MessageHead {
   const headers: string[] = [];
   const parsedHeaders: Record<string, string> = {};
 
@@ -103,7 +103,7 @@ function filterHeaders(list: readonly string[], keeps: (lowercaseName: string) =
 }
 
 /** The part of a request that decides where it goes. */
-export type RequestHead = Head & {
+export type ProxyRequestHead = MessageHead & {
   /** The method as the client has sent it, also if Node does not know it. */
   readonly method: string;
   /** A path, a whole URL, or the `host:port` of a CONNECT. */
@@ -112,12 +112,12 @@ export type RequestHead = Head & {
   readonly isHttp2: boolean;
 };
 
-export function isGrpc({ isHttp2, parsedHeaders }: RequestHead): boolean {
+export function isGrpc({ isHttp2, parsedHeaders }: ProxyRequestHead): boolean {
   return isHttp2 && /^application\/grpc($|[+;])/.test(parsedHeaders['content-type'] ?? '');
 }
 
 /** A client's connection of HTTP/1.1. */
-export type ClientConnection = {
+export type DownstreamConnection = {
   /** Ends the connection after the running response, which announces that if it still can. */
   endWhenIdle(): void;
   /** Calls `listener`, perhaps twice, when no further response can be sent. */
@@ -125,9 +125,9 @@ export type ClientConnection = {
 };
 
 /** A request with its body, and the means to respond to it. */
-export type Exchange = RequestHead & {
+export type Exchange = ProxyRequestHead & {
   /** The connection on which the request has come. Only requests of HTTP/1.1 have it. */
-  readonly client?: ClientConnection | undefined;
+  readonly client?: DownstreamConnection | undefined;
   /** A small body of known length is a `Buffer`, which a retry can send again. Any other body is streamed. */
   readonly body: Buffer | AsyncIterable<Buffer> | null;
   /** The trailers of the request, as alternating names and values. They are there once a streamed body has ended. */
@@ -141,7 +141,7 @@ export type Exchange = RequestHead & {
   /** The code that responds sets this callback to learn that it may write again. */
   onDrain: (() => void) | undefined;
   /** Sends a status with its headers and reason phrase. Informational statuses (1xx) may precede the final status. */
-  respond(status: number, head: Head, text?: string): void;
+  respond(status: number, head: MessageHead, text?: string): void;
   /** Sends a part of the response's body. Returns false if nothing more should be written before `onDrain`. */
   write(chunk: Buffer): boolean;
   /** Completes the response. `trailers` are alternating names and values. */
@@ -153,7 +153,7 @@ export type Exchange = RequestHead & {
 };
 
 /** An error with which the proxy itself answers a request, as a problem document or a status of gRPC. */
-export class Refusal extends Error {
+export class ProxyRefusal extends Error {
   /** The status of HTTP, from which the status of gRPC follows. */
   readonly status: number;
   /** The `code` of the problem document, such as `NO_INSTANCE`. */

@@ -2,7 +2,13 @@
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:http';
 import { PassThrough } from 'node:stream';
 import { pairHeaders } from '@muster/calls';
-import { type Exchange, type Head, type ParsedHeaders, removeHeader, splitHeaders } from './exchange.ts';
+import {
+  type Exchange,
+  type MessageHead,
+  type ParsedHeaders,
+  removeHeader,
+  splitHeaders,
+} from './exchange.ts';
 
 /** Up to this size, a part of a response's body is copied into a string, which Node joins with the head. */
 const COPIED_BYTES_MAX = 4096;
@@ -75,7 +81,7 @@ export class Http1Exchange implements Exchange {
     this.#dropUpload();
   }
 
-  respond(status: number, head: Head, text?: string): void {
+  respond(status: number, head: MessageHead, text?: string): void {
     if (this.isOver) return;
     if (status < 200) return this.#sendInformational(status, head);
 
@@ -96,7 +102,7 @@ export class Http1Exchange implements Exchange {
     return this.#request.httpVersionMinor === 0;
   }
 
-  #sendInformational(status: number, { headers }: Head): void {
+  #sendInformational(status: number, { headers }: MessageHead): void {
     // HTTP/1.0 has no such responses.
     if (this.#isHttp10) return;
     if (status === 100) return this.#response.writeContinue();
@@ -104,7 +110,7 @@ export class Http1Exchange implements Exchange {
     this.#request.socket.write(formatHead(formatStatus(status), headers), 'latin1');
   }
 
-  #adaptHeadersToNode(status: number, { headers, parsedHeaders }: Head): string[] {
+  #adaptHeadersToNode(status: number, { headers, parsedHeaders }: MessageHead): string[] {
     const { 'content-length': length, 'content-disposition': disposition, trailer } = parsedHeaders;
     let fields = headers;
 

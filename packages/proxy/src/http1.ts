@@ -4,10 +4,10 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { REPLAY_BYTES_MAX } from '@muster/calls';
 import {
-  type ClientConnection,
+  type DownstreamConnection,
   type Exchange,
   type ParsedHeaders,
-  Refusal,
+  ProxyRefusal,
   removeHeader,
   splitHeaders,
 } from './exchange.ts';
@@ -90,7 +90,7 @@ function stopAtUpgrades(socket: Socket): void {
 }
 
 /** Serves a connection's requests one after another. Node itself would start all pipelined requests at once. */
-class Http1Connection implements ClientConnection {
+class Http1Connection implements DownstreamConnection {
   readonly #socket: Socket;
   readonly #handle: (exchange: Exchange) => void;
   /** The request whose turn it is, or was last. */
@@ -102,7 +102,7 @@ class Http1Connection implements ClientConnection {
   /** Whether the socket is waiting for a new parser. Bytes that flowed meanwhile would be lost. */
   #isBetweenParsers = false;
   /** The reason why the parser has stopped. */
-  #refusal: Refusal | undefined;
+  #refusal: ProxyRefusal | undefined;
   /** The method and the target of the connection's last request, if the parser has got substitutes for them. */
   #replaced: { method: string; url: string } | undefined;
 
@@ -229,7 +229,7 @@ class Http1Connection implements ClientConnection {
     else this.#refuseHead(this.#refusal);
   }
 
-  #refuseHead(refusal: Refusal): void {
+  #refuseHead(refusal: ProxyRefusal): void {
     this.#afterResponses(() => {
       const response = this.#createLastResponse(new IncomingMessage(this.#socket));
       refuse(response, refusal);
@@ -237,7 +237,7 @@ class Http1Connection implements ClientConnection {
   }
 
   /** A request that still waits for its turn has no socket, and is refused later by `#serve`. */
-  #refuseBody(response: ServerResponse, refusal: Refusal): void {
+  #refuseBody(response: ServerResponse, refusal: ProxyRefusal): void {
     if (response.headersSent) {
       this.#socket.destroy();
     } else if (response.socket) {
@@ -355,24 +355,25 @@ function continueWithoutBody(exchange: Http1Exchange): void {
 }
 
 /** Returns a refusal for a version or a transfer coding that Node's parser accepts, but that the proxy cannot pass on. */
-function findFramingError(request: IncomingMessage, headers: ParsedHeaders): Refusal | undefined {
-  if (request.httpVersionMajor !== 1) return new Refusal(400, 'BAD_REQUEST', 'expected HTTP/1.0 or HTTP/1.1');
+function findFramingError(request: IncomingMessage, headers: ParsedHeaders): ProxyRefusal | undefined {
+  if (request.httpVersionMajor !== 1)
+    return new ProxyRefusal(400, 'BAD_REQUEST', 'expected HTTP/1.0 or HTTP/1.1');
 
   // Node accepts other codings before `chunked`, but does not decode them.
   const coding = headers['transfer-encoding']?.toLowerCase();
   if (coding === undefined) return undefined;
   if (coding === 'chunked' && request.httpVersionMinor !== 0) return undefined;
-  return new Refusal(400, 'BAD_REQUEST', 'expected Content-Length, or only chunked in HTTP/1.1');
+  return new ProxyRefusal(400, 'BAD_REQUEST', 'expected Content-Length, or only chunked in HTTP/1.1');
 }
 
-function explainParseError({ code, message }: ParseError): Refusal {
+function explainParseError({ code, message }: ParseError): ProxyRefusal {
   if (code === 'HPE_HEADER_OVERFLOW')
-    return new Refusal(431, 'BAD_REQUEST', `expected headers of at most ${HEAD_BYTES_MAX} bytes`);
-  return new Refusal(400, 'BAD_REQUEST', `expected a request of HTTP/1.1. ${message}`);
+    return new ProxyRefusal(431, 'BAD_REQUEST', `expected headers of at most ${HEAD_BYTES_MAX} bytes`);
+  return new ProxyRefusal(400, 'BAD_REQUEST', `expected a request of HTTP/1.1. ${message}`);
 }
 
 /** Answers a request whose end cannot be found, and ends its connection. */
-function refuse(response: ServerResponse, refusal: Refusal): void {
+function refuse(response: ServerResponse, refusal: ProxyRefusal): void {
   response.shouldKeepAlive = false;
   sendRefusal(new Http1Exchange(response.req, response), refusal);
 }

@@ -10,7 +10,7 @@ import {
   type ServerStream,
   shutDown,
 } from '@muster/http2';
-import { type Exchange, type Head, Refusal, splitHeaders } from './exchange.ts';
+import { type Exchange, type MessageHead, ProxyRefusal, splitHeaders } from './exchange.ts';
 import { PATIENCE_MS } from './http1.ts';
 import { sendRefusal } from './responses.ts';
 import type { ServedConnection } from './transfers/transfers.ts';
@@ -34,7 +34,7 @@ export function serveHttp2(socket: Socket, handle: (exchange: Exchange) => void)
       if (!exchange.isOver) handle(exchange);
     },
     onOversized(stream) {
-      const refusal = new Refusal(
+      const refusal = new ProxyRefusal(
         431,
         'BAD_REQUEST',
         'the headers or the metadata of the request are too large',
@@ -61,7 +61,7 @@ class Http2Exchange implements Exchange {
   readonly method: string;
   readonly target: string;
   readonly headers: string[];
-  readonly parsedHeaders: Head['parsedHeaders'];
+  readonly parsedHeaders: MessageHead['parsedHeaders'];
   readonly body: RelayedBody | null;
   trailers = NO_TRAILERS;
   readonly isHttp2 = true;
@@ -95,7 +95,7 @@ class Http2Exchange implements Exchange {
     if (this.#isCharged) this.#stream.charge(bytes);
   }
 
-  respond(status: number, { headers }: Head): void {
+  respond(status: number, { headers }: MessageHead): void {
     if (this.isOver) return;
     this.#stream.respond(encodeHeaders([':status', String(status)], headers));
     this.hasResponded = status >= 200;

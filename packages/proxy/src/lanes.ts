@@ -1,9 +1,9 @@
 /** Decides which lane a request's headers name when the request goes on. */
 import { unescape as decode } from 'node:querystring';
-import type { Head } from './exchange.ts';
+import type { MessageHead } from './exchange.ts';
 
 /** The `lane` of the host replaces the lane of the headers. Without `allowsLanes`, the headers lose their lane in any case. */
-export function applyLane({ headers }: Head, lane: string | undefined, allowsLanes: boolean): void {
+export function applyLane({ headers }: MessageHead, lane: string | undefined, allowsLanes: boolean): void {
   if (lane || !allowsLanes) removeLane(headers);
   if (lane) headers.push('baggage', `muster-lane=${lane}`);
 }

@@ -1,7 +1,7 @@
 /** What decides about a request besides the request itself: the listener at which it has arrived, and the names of the proxy. */
 
 /** The settings of a port of the proxy, or of a CONNECT tunnel through such a port. */
-export type Listener = {
+export type ProxyListener = {
   /** The number of the port. */
   readonly port: number;
   /** Whether the port is bound to a loopback address, so that only this machine reaches it. */

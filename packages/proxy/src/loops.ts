@@ -1,6 +1,6 @@
-/** Every reason for the status 508: a request that has come back to this proxy, or that would. Each check throws a `Refusal`. */
+/** Every reason for the status 508: a request that has come back to this proxy, or that would. Each check throws a `ProxyRefusal`. */
 import { isLoopback } from '@muster/contract';
-import { Refusal, type RequestHead } from './exchange.ts';
+import { ProxyRefusal, type ProxyRequestHead } from './exchange.ts';
 import type { ProxyIdentity } from './listener.ts';
 
 export function isOwnUrl(url: URL, proxy: ProxyIdentity): boolean {
@@ -11,7 +11,7 @@ export function isOwnUrl(url: URL, proxy: ProxyIdentity): boolean {
  * Adds the proxy and the destination to the request's `Via`, and refuses a request that has that entry already. The proxy's name
  * alone shows no loop, because a service may pass a request's headers on to another service through the same proxy.
  */
-export function checkAndAddVia(request: RequestHead, destination: string, proxy: ProxyIdentity): void {
+export function checkAndAddVia(request: ProxyRequestHead, destination: string, proxy: ProxyIdentity): void {
   const entry = `${proxy.pseudonym} (${destination})`;
   if (request.parsedHeaders.via?.includes(entry)) throw describeLoop(destination);
 
@@ -25,12 +25,12 @@ export function checkTunnelLoop(url: URL, proxy: ProxyIdentity): void {
 }
 
 /** Refuses a request that the proxy has sent to its own address. */
-export function checkOwnAddressLoop({ parsedHeaders }: RequestHead, proxy: ProxyIdentity): void {
+export function checkOwnAddressLoop({ parsedHeaders }: ProxyRequestHead, proxy: ProxyIdentity): void {
   if (parsedHeaders.via?.includes(proxy.pseudonym)) throw describeLoop(parsedHeaders.host ?? '');
 }
 
-function describeLoop(destination: string): Refusal {
-  return new Refusal(
+function describeLoop(destination: string): ProxyRefusal {
+  return new ProxyRefusal(
     508,
     'LOOP_DETECTED',
     `the request for ${destination} has come back to this proxy: check the URLs of its instances`,

@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import { PATIENCE_MS } from './http1.ts';
 
-export type Protocol = 'http1' | 'http2' | 'tcp';
+export type DetectedProtocol = 'http1' | 'http2' | 'tcp';
 
 const PREFACE = 'PRI * HTTP/2.0';
 /** The start of a request line. */
@@ -16,7 +16,7 @@ const UNFINISHED_LINE = /^[\r\n]*(?:[!#$%&'*+.^`|~\w-]+(?: [ -~\x80-\xff]*\r?)?)
 const DETECTION_BYTES_MAX = 512;
 
 /** Returns undefined while more bytes are needed. */
-export function detectProtocol(bytes: Buffer): Protocol | undefined {
+export function detectProtocol(bytes: Buffer): DetectedProtocol | undefined {
   const text = bytes.toString('latin1', 0, DETECTION_BYTES_MAX);
 
   if (text.startsWith(PREFACE)) return 'http2';
@@ -27,7 +27,7 @@ export function detectProtocol(bytes: Buffer): Protocol | undefined {
 }
 
 /** Works like `detectProtocol` where HTTP is expected, so that a request line may arrive in any pieces. */
-export function detectAfterFirstLine(bytes: Buffer): Protocol | undefined {
+export function detectAfterFirstLine(bytes: Buffer): DetectedProtocol | undefined {
   const isUnfinished = bytes.length < DETECTION_BYTES_MAX && UNFINISHED_LINE.test(bytes.toString('latin1'));
   return isUnfinished ? undefined : detectProtocol(bytes);
 }
@@ -39,7 +39,7 @@ export function detectAfterFirstLine(bytes: Buffer): Protocol | undefined {
 export function awaitProtocol(
   socket: Socket,
   detect: typeof detectProtocol,
-  done: (protocol: Protocol) => void,
+  done: (protocol: DetectedProtocol) => void,
 ): () => void {
   let seen: Buffer = Buffer.alloc(0);
   let timer: NodeJS.Timeout | undefined;

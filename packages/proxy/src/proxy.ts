@@ -11,14 +11,19 @@ import type { RegisteredProtocol } from '@muster/services';
 import { buildCallOptions } from './call-options.ts';
 import { findDestination, routeToService, type ServiceDestination } from './destination.ts';
 import { DottedNames } from './dotted-names.ts';
-import { type Exchange, Refusal } from './exchange.ts';
+import { type Exchange, ProxyRefusal } from './exchange.ts';
 import { serveHttp1 } from './http1.ts';
 import { serveHttp2 } from './http2.ts';
 import { applyLane } from './lanes.ts';
-import type { Listener, ProxyIdentity } from './listener.ts';
+import type { ProxyIdentity, ProxyListener } from './listener.ts';
 import { checkAndAddVia, isOwnUrl } from './loops.ts';
 import { openPort } from './port.ts';
-import { awaitProtocol, detectAfterFirstLine, detectProtocol, type Protocol } from './protocol-detection.ts';
+import {
+  awaitProtocol,
+  type DetectedProtocol,
+  detectAfterFirstLine,
+  detectProtocol,
+} from './protocol-detection.ts';
 import { Relay } from './relay.ts';
 import { parseTarget, type RequestTarget } from './request-target.ts';
 import { explainFailure, Forwarder, sendRefusal, sendText } from './responses.ts';
@@ -38,7 +43,7 @@ const WARN_EVERY_MS = 10_000;
 /** A closing proxy looks at its unfinished work this often. */
 const FINISH_POLL_MS = 50;
 
-type OpenListener = Listener & {
+type OpenListener = ProxyListener & {
   /** The server of the port, which stops listening when the proxy closes. */
   readonly server: Server;
   /** The side that spoke first on the latest connection. */
@@ -273,7 +278,7 @@ export class ServiceProxy {
     });
   }
 
-  #serveHttp(socket: Socket, listener: OpenListener, protocol: Protocol): void {
+  #serveHttp(socket: Socket, listener: OpenListener, protocol: DetectedProtocol): void {
     const handle = (exchange: Exchange) => this.#handle(exchange, listener);
 
     const connection = protocol === 'http2' ? serveHttp2(socket, handle) : serveHttp1(socket, handle);
@@ -290,7 +295,7 @@ export class ServiceProxy {
     }
   }
 
-  /** The steps of a request. A step refuses the request by throwing a `Refusal`. */
+  /** The steps of a request. A step refuses the request by throwing a `ProxyRefusal`. */
   #route(exchange: Exchange, listener: OpenListener): void {
     // GOAWAY tells a client of HTTP/2 which of its requests are the last.
     if (!exchange.isHttp2) checkListening(listener);
@@ -368,5 +373,5 @@ export class ServiceProxy {
 }
 
 function checkListening({ server }: OpenListener): void {
-  if (!server.listening) throw new Refusal(503, 'NO_INSTANCE', 'the proxy is stopping');
+  if (!server.listening) throw new ProxyRefusal(503, 'NO_INSTANCE', 'the proxy is stopping');
 }

@@ -2,7 +2,7 @@
 import { isIP } from 'node:net';
 import { orElse } from '@muster/base';
 import {
-  type CallOptions,
+  type DispatcherCallOptions,
   dispatchOverTcp,
   dispatchWithNode,
   INSTANCE_IDLE_MS,
@@ -11,7 +11,7 @@ import {
 import { Agent, type Dispatcher } from 'undici/index.js';
 import { findEarlierProxy } from './variables.ts';
 
-type RequestOptions = CallOptions & { headers: string[] };
+type RequestOptions = DispatcherCallOptions & { headers: string[] };
 
 export class Relay {
   readonly #agent = new Agent({ keepAliveTimeout: INSTANCE_IDLE_MS, allowH2: false });

@@ -1,5 +1,5 @@
 /** Reads which host and path a request asks for. */
-import { Refusal, type RequestHead } from './exchange.ts';
+import { ProxyRefusal, type ProxyRequestHead } from './exchange.ts';
 
 const WHOLE_URL = /^(https?):\/\/([^/?#]*)(.*)$/i;
 const SERVICE_HOST = /^(.+)\.(muster|localhost)\.?$/;
@@ -27,12 +27,12 @@ export type RequestTarget = {
   readonly path: string;
 };
 
-/** Throws a `Refusal` if the request's host is malformed. */
-export function parseTarget(request: RequestHead): RequestTarget {
+/** Throws a `ProxyRefusal` if the request's host is malformed. */
+export function parseTarget(request: ProxyRequestHead): RequestTarget {
   const { form, scheme, authority, path } = splitTarget(request);
 
   const host = splitAuthority(authority);
-  if (!host) throw new Refusal(400, 'BAD_REQUEST', `expected a host, got ${authority}`);
+  if (!host) throw new ProxyRefusal(400, 'BAD_REQUEST', `expected a host, got ${authority}`);
 
   const [, labels = '', domain] = SERVICE_HOST.exec(host.name) ?? [];
   return {
@@ -47,7 +47,9 @@ export function parseTarget(request: RequestHead): RequestTarget {
   };
 }
 
-function splitTarget(request: RequestHead): Pick<RequestTarget, 'form' | 'scheme' | 'authority' | 'path'> {
+function splitTarget(
+  request: ProxyRequestHead,
+): Pick<RequestTarget, 'form' | 'scheme' | 'authority' | 'path'> {
   const { method, target, parsedHeaders } = request;
   if (method === 'CONNECT') return { form: 'tunnel', scheme: 'http', authority: target, path: '' };
 

@@ -2,14 +2,14 @@
 import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { type Call, type CallHandler, closeAfterGrace, type DrainListener } from '@muster/calls';
+import { type CallHandler, closeAfterGrace, type DrainListener, type ServiceCall } from '@muster/calls';
 import { GrpcCode } from '@muster/contract';
 import { getErrorCode } from '@muster/contract/client';
 import { type Dispatcher, errors } from 'undici/index.js';
 import { EventStreamScanner, isEndlessEventStream } from './event-stream.ts';
-import { type Exchange, isGrpc, Refusal, splitHeaders } from './exchange.ts';
+import { type Exchange, isGrpc, ProxyRefusal, splitHeaders } from './exchange.ts';
 import { JoinedSockets } from './transfers/joined-sockets.ts';
-import type { DrainingInstance, Transfer, Transfers } from './transfers/transfers.ts';
+import type { DrainNotice, Transfer, Transfers } from './transfers/transfers.ts';
 
 /** The status of gRPC for a refusal's status of HTTP. Any other refusal is INTERNAL. */
 const GRPC_CODES: Readonly<Record<number, number>> = {
@@ -28,32 +28,32 @@ export function sendText(exchange: Exchange, status: number, type: string, text:
   exchange.end([]);
 }
 
-export function sendRefusal(exchange: Exchange, refusal: Refusal): void {
+export function sendRefusal(exchange: Exchange, refusal: ProxyRefusal): void {
   if (isGrpc(exchange)) sendGrpcStatus(exchange, refusal);
   else if (isPassing(refusal) && isEventSource(exchange)) sendEndedStream(exchange, refusal);
   else sendText(exchange, refusal.status, PROBLEM_TYPE, formatProblem(refusal));
 }
 
-const isPassing = ({ status }: Refusal): boolean => status === 502 || status === 503;
+const isPassing = ({ status }: ProxyRefusal): boolean => status === 502 || status === 503;
 
 const isEventSource = ({ method, parsedHeaders }: Exchange): boolean =>
   method === 'GET' && parsedHeaders.accept === 'text/event-stream';
 
 /** An `EventSource` reconnects after the end of a stream, but gives up for good at any status other than 200. The problem is a comment. */
-function sendEndedStream(exchange: Exchange, refusal: Refusal): void {
+function sendEndedStream(exchange: Exchange, refusal: ProxyRefusal): void {
   exchange.respond(200, splitHeaders(['content-type', 'text/event-stream', 'cache-control', 'no-store']));
   exchange.write(Buffer.from(`: ${formatProblem(refusal)}`));
   exchange.end([]);
 }
 
-export function formatProblem({ status, code, message }: Refusal): string {
+export function formatProblem({ status, code, message }: ProxyRefusal): string {
   const type = `urn:muster:problem:${code.toLowerCase().replaceAll('_', '-')}`;
   const problem = { type, title: STATUS_CODES[status], status, code, detail: message };
 
   return `${JSON.stringify(problem)}\n`;
 }
 
-function sendGrpcStatus(exchange: Exchange, { status, message }: Refusal): void {
+function sendGrpcStatus(exchange: Exchange, { status, message }: ProxyRefusal): void {
   const grpcCode = GRPC_CODES[status] ?? GrpcCode.INTERNAL;
   const text = message.toWellFormed().replace(UNSAFE_IN_GRPC_MESSAGE, encodeURIComponent);
   const fields = ['content-type', 'application/grpc', 'grpc-status', String(grpcCode), 'grpc-message', text];
@@ -65,16 +65,16 @@ function sendGrpcStatus(exchange: Exchange, { status, message }: Refusal): void 
 const BAD_REQUESTS = /^(?:BAD_REQUEST|UND_ERR_(?:INVALID_ARG|NOT_SUPPORTED|REQ_CONTENT_LENGTH_MISMATCH))$/;
 
 /** Turns a failed call into a response. The status is 503 if the request has reached nobody, and 502 if it may have had an effect. */
-export function explainFailure(error: Error, destination: string, wasSent = false): Refusal {
-  if (error instanceof Refusal) return error;
+export function explainFailure(error: Error, destination: string, wasSent = false): ProxyRefusal {
+  if (error instanceof ProxyRefusal) return error;
 
   const code = String(getErrorCode(error));
   const reason = error.message || code;
 
-  if (code === 'NO_INSTANCE') return new Refusal(503, code, reason);
-  if (BAD_REQUESTS.test(code)) return new Refusal(400, 'BAD_REQUEST', `${destination}: ${reason}`);
-  if (wasSent) return new Refusal(502, 'CONNECTION_LOST', `${destination} has not responded: ${reason}`);
-  return new Refusal(503, 'CONNECT_FAILED', `${destination} cannot be reached: ${reason}`);
+  if (code === 'NO_INSTANCE') return new ProxyRefusal(503, code, reason);
+  if (BAD_REQUESTS.test(code)) return new ProxyRefusal(400, 'BAD_REQUEST', `${destination}: ${reason}`);
+  if (wasSent) return new ProxyRefusal(502, 'CONNECTION_LOST', `${destination} has not responded: ${reason}`);
+  return new ProxyRefusal(503, 'CONNECT_FAILED', `${destination} cannot be reached: ${reason}`);
 }
 
 type Controller = Dispatcher.DispatchController;
@@ -87,8 +87,8 @@ const decodeHeaders = (list: Controller['rawHeaders']): string[] =>
 export class Forwarder implements CallHandler, Transfer {
   readonly waitsForBody = true;
   /** The call to a service, which tells when its instance drains. A request for another host has none. */
-  call: Call | undefined;
-  drainingInstance: DrainingInstance | undefined;
+  call: ServiceCall | undefined;
+  drainingInstance: DrainNotice | undefined;
   readonly #exchange: Exchange;
   readonly #destination: string;
   readonly #transfers: Transfers;

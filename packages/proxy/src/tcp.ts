@@ -1,13 +1,13 @@
 /** Passes connections in protocols other than HTTP on to instances. Such a connection is a call that only connects. */
 import type { Socket } from 'node:net';
-import { type Call, type CallHandler, closeAfterGrace, DispatcherCall } from '@muster/calls';
+import { type CallHandler, closeAfterGrace, DispatcherCall, type ServiceCall } from '@muster/calls';
 import { resetSocket } from '@muster/calls/finish';
 import { isLoopback } from '@muster/contract';
 import type { CallsByName } from '@muster/sdk/calls';
 import { checkPlainRequest } from './access.ts';
-import { Refusal, type RequestHead, splitHeaders } from './exchange.ts';
+import { ProxyRefusal, type ProxyRequestHead, splitHeaders } from './exchange.ts';
 import { formatHead, formatStatus } from './http1-exchange.ts';
-import type { Listener, ProxyIdentity } from './listener.ts';
+import type { ProxyIdentity, ProxyListener } from './listener.ts';
 import { explainFailure, formatProblem, PROBLEM_TYPE } from './responses.ts';
 import { JoinedSockets } from './transfers/joined-sockets.ts';
 import type { Transfers } from './transfers/transfers.ts';
@@ -24,7 +24,7 @@ const UNFINISHED_LINE = /^ (?:[/h][^ \r\n]*(?: [HTP/1.]{0,8}\r?)?)?$/;
 
 type TcpOptions = {
   /** The port or the tunnel at which the client has arrived. */
-  readonly listener: Listener;
+  readonly listener: ProxyListener;
   /** The service to which the client has connected. */
   readonly service: string;
   /** The calls that pick an instance and connect to it. */
@@ -66,7 +66,7 @@ export class TcpForwarder {
     let silentInstance: Socket | undefined;
     const isWanted = () => !isCancelled && !client.destroyed;
 
-    const listen = (instance: Socket, call: Call) => {
+    const listen = (instance: Socket, call: ServiceCall) => {
       const offDrain = call.onDrain(closeAfterGrace(() => client.destroy()));
       silentInstance = instance;
       instance.once('close', offDrain);
@@ -83,7 +83,7 @@ export class TcpForwarder {
       });
     };
 
-    const fail = (failure: Refusal) => {
+    const fail = (failure: ProxyRefusal) => {
       if (failure.code !== 'BAD_REQUEST') return this.#close(failure);
 
       // The instances speak HTTP and take no plain connection, but the client may still send a request.
@@ -102,7 +102,7 @@ export class TcpForwarder {
     return cancel;
   }
 
-  #join(instance: Socket, call: Call): void {
+  #join(instance: Socket, call: ServiceCall): void {
     const { listener, proxy, transfers } = this.#options;
     screenClient(this.#client, listener, proxy, (refusal) => this.#refuse(instance, refusal));
 
@@ -115,7 +115,7 @@ export class TcpForwarder {
   }
 
   /** Cuts the instance off before it gets the client's request, and answers in its place. */
-  #refuse(instance: Socket, refusal: Refusal): void {
+  #refuse(instance: Socket, refusal: ProxyRefusal): void {
     instance.destroy();
     this.#options.warn(`${this.#options.service}: ${refusal.message}`);
 
@@ -131,8 +131,8 @@ export class TcpForwarder {
   /** Starts the call. Neither callback runs unless `isWanted` still holds when the call ends. */
   #connect(
     isWanted: () => boolean,
-    onConnected: (instance: Socket, call: Call) => void,
-    onFailure: (failure: Refusal) => void,
+    onConnected: (instance: Socket, call: ServiceCall) => void,
+    onFailure: (failure: ProxyRefusal) => void,
   ): void {
     const { service, listener, calls, proxy } = this.#options;
 
@@ -158,7 +158,7 @@ export class TcpForwarder {
     calls.start(service, call);
   }
 
-  #close(failure: Refusal): void {
+  #close(failure: ProxyRefusal): void {
     this.#options.warn(failure.message);
     resetSocket(this.#client);
   }
@@ -177,9 +177,9 @@ function leadsToProxy(instance: Socket, proxy: ProxyIdentity): boolean {
  */
 function screenClient(
   client: Socket,
-  listener: Listener,
+  listener: ProxyListener,
   proxy: ProxyIdentity,
-  refuse: (refusal: Refusal) => void,
+  refuse: (refusal: ProxyRefusal) => void,
 ): void {
   let earlier = '';
 
@@ -197,14 +197,14 @@ function screenClient(
       const request = readRequest(text);
       if (request) checkPlainRequest(request, listener, proxy);
     } catch (error) {
-      refuse(error as Refusal);
+      refuse(error as ProxyRefusal);
     }
   };
   client.prependListener('data', screen);
 }
 
-/** Returns undefined for bytes that no browser sends. Throws a `Refusal` if only a later packet could tell. */
-function readRequest(text: string): RequestHead | undefined {
+/** Returns undefined for bytes that no browser sends. Throws a `ProxyRefusal` if only a later packet could tell. */
+function readRequest(text: string): ProxyRequestHead | undefined {
   const [method] = METHOD.exec(text) ?? [];
   if (!method) return undefined;
 
@@ -214,7 +214,7 @@ function readRequest(text: string): RequestHead | undefined {
 
   const [head = '', body] = rest.split('\r\n\r\n', 2);
   if (body === undefined && text.length >= PACKET_BYTES_MIN)
-    throw new Refusal(
+    throw new ProxyRefusal(
       431,
       'BAD_REQUEST',
       "a service of plain TCP takes a request's long head only in one piece: if it speaks HTTP, register it with the scheme http",

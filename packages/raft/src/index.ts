@@ -10,8 +10,8 @@ export {
 } from './protocol/membership.ts';
 export {
   type ConfState,
-  type Entry,
   type HardState,
+  type LogEntry,
   type Message,
   type MessageType,
   NONE,

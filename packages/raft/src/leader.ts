@@ -5,8 +5,8 @@ import type { Progress } from './progress.ts';
 import { decodeConfChange } from './protocol/conf-change-codec.ts';
 import { nextConfState } from './protocol/membership.ts';
 import {
-  type Entry,
   entryBytes,
+  type LogEntry,
   type Message,
   NONE,
   type NodeId,
@@ -19,8 +19,8 @@ import { abortTransfer, continueTransfer, startTransfer } from './transfer.ts';
 
 type AppendResponse = Message & { readonly type: 'appendResponse' };
 type HeartbeatResponse = Message & { readonly type: 'heartbeatResponse' };
-export type ProposedEntry = { readonly type: Entry['type']; readonly data: Uint8Array };
-export type Refusal = Exclude<ProposalRefusal, 'noLeader'>;
+export type ProposedEntry = { readonly type: LogEntry['type']; readonly data: Uint8Array };
+type LeaderRefusal = Exclude<ProposalRefusal, 'noLeader'>;
 
 const NO_DATA = new Uint8Array(0);
 
@@ -106,7 +106,7 @@ export function refuseProposal(
 }
 
 /** Appends all of the entries, or none of them and returns the reason. */
-export function propose(s: RaftState, entries: readonly ProposedEntry[]): Refusal | undefined {
+export function propose(s: RaftState, entries: readonly ProposedEntry[]): LeaderRefusal | undefined {
   if (s.self === undefined) return 'notMember';
   if (s.transferee !== NONE) {
     mark('raft: proposal-refused-during-a-transfer');
@@ -132,7 +132,7 @@ export function propose(s: RaftState, entries: readonly ProposedEntry[]): Refusa
 }
 
 /** Allows one change at a time, since each must be validated against the result of the previous one. */
-function refuseConfChange(s: RaftState, data: Uint8Array): Refusal | undefined {
+function refuseConfChange(s: RaftState, data: Uint8Array): LeaderRefusal | undefined {
   if (s.pendingConfIndex > s.log.applied) mark('raft: membership-change-waits-for-another');
   if (s.pendingConfIndex > s.log.applied) return 'confChangePending';
   try {

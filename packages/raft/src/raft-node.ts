@@ -5,7 +5,7 @@ import { maybeStand } from './follower.ts';
 import { maybeCommit, type ProposedEntry, peerUnreachable, propose, snapshotSent } from './leader.ts';
 import { encodeConfChange } from './protocol/conf-change-codec.ts';
 import { type ConfChange, isMember, nextConfState } from './protocol/membership.ts';
-import { type ConfState, type Entry, type Message, NONE, type NodeId } from './protocol/messages.ts';
+import { type ConfState, type LogEntry, type Message, NONE, type NodeId } from './protocol/messages.ts';
 import type { Ready, Role } from './ready.ts';
 import { ReadyBuilder } from './ready-builder.ts';
 import { afterConfChange } from './reconfigure.ts';
@@ -200,7 +200,7 @@ export class RaftNode {
   }
 
   /** An entry of the log, durable or not, `undefined` when it is compacted or not there. For checks, not for bulk. */
-  entryAt(index: number): Entry | undefined {
+  entryAt(index: number): LogEntry | undefined {
     const { log } = this.#s;
     return index >= log.firstIndex && index <= log.lastIndex
       ? log.entries(index, 0, index + 1)[0]

@@ -1,6 +1,6 @@
 import type {
-  Entry,
   HardState,
+  LogEntry,
   Message,
   NodeId,
   ProposalRefusal,
@@ -27,7 +27,7 @@ export type Ready = {
   /** Set when it changed. */
   readonly hardState?: HardState;
   /** To be appended to the log; entries of the same index and later are replaced. */
-  readonly entries: readonly Entry[];
+  readonly entries: readonly LogEntry[];
   /** To be installed before anything else of this Ready: it replaces the whole state and log. */
   readonly snapshot?: SnapshotMeta;
   /** True if a sync is needed: for entries, a snapshot, or a new term or vote, but not for a commit index alone. */
@@ -37,7 +37,7 @@ export type Ready = {
   /** Send these votes and acknowledgements only when this Ready is durable. */
   readonly messagesAfterPersist: readonly Message[];
   /** These are committed and durable on this node. Apply them in order. */
-  readonly committedEntries: readonly Entry[];
+  readonly committedEntries: readonly LogEntry[];
   readonly readStates: readonly ReadState[];
   readonly refusedProposals: readonly RefusedProposal[];
 };

@@ -2,7 +2,13 @@
 import { strict as assert } from 'node:assert';
 import { describe, test } from 'node:test';
 import { fc } from '../../../test/support/fast-check.ts';
-import { type ConfChangeStep, type ConfState, type Entry, MemoryLog, nextConfState } from '../src/index.ts';
+import {
+  type ConfChangeStep,
+  type ConfState,
+  type LogEntry,
+  MemoryLog,
+  nextConfState,
+} from '../src/index.ts';
 import { Inflights } from '../src/inflights.ts';
 import { RaftLog } from '../src/log/log.ts';
 import { majorityValue, voteResult } from '../src/quorum.ts';
@@ -117,7 +123,7 @@ test('log: entries, terms, what is durable, what is handed out', async () => {
     const disk = new MemoryLog();
     const log = new RaftLog(disk, { commit: 0, applied: 0, maxApplyingBytes: 200 });
     const twin = new TwinLog();
-    const writes: { number: number; entries: readonly Entry[] }[] = [];
+    const writes: { number: number; entries: readonly LogEntry[] }[] = [];
     let number = 0;
     let term = 1;
     for (const { kind, back = 0, count = 0, newTerm } of steps) {
@@ -181,7 +187,7 @@ test('memory log: an array of entries', async () => {
   );
   const run = (steps: readonly { append?: number; back?: number; compact?: number; reset?: number }[]) => {
     const log = new MemoryLog();
-    let twin: Entry[] = [];
+    let twin: LogEntry[] = [];
     let compacted = 0;
     for (const [term, { append, back, compact, reset }] of steps.entries()) {
       if (append !== undefined) {

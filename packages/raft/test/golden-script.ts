@@ -1,6 +1,6 @@
 /** Runs a script of commands on a SimGroup and writes down what happens. Commands are explained in golden/README. */
 import { strict as assert } from 'node:assert';
-import type { ConfChangeStep, ConfState, Entry, Message, NodeId, Ready } from '../src/index.ts';
+import type { ConfChangeStep, ConfState, LogEntry, Message, NodeId, Ready } from '../src/index.ts';
 import { SimGroup } from './sim-group.ts';
 
 const text = new TextDecoder();
@@ -173,7 +173,7 @@ function readyText(node: NodeId, r: Ready): string[] {
   return out;
 }
 
-function entryText(e: Entry): string {
+function entryText(e: LogEntry): string {
   return `${e.index}/${e.term}:${e.type === 'config' ? '<config>' : JSON.stringify(text.decode(e.data))}`;
 }
 

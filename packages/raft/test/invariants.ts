@@ -1,7 +1,7 @@
 /** Checks the safety rules of the Raft paper (figure 3), which must hold for a whole group at every moment. */
 import { AssertionFailed, equalBytes } from '@muster/base';
 import { isVoter } from '../src/protocol/membership.ts';
-import type { ConfState, Entry, NodeId } from '../src/protocol/messages.ts';
+import type { ConfState, LogEntry, NodeId } from '../src/protocol/messages.ts';
 import type { RaftStatus } from '../src/status.ts';
 
 /** A running node as the checker sees it; `RaftNode` is one. */
@@ -9,7 +9,7 @@ export type NodeView = {
   readonly id: NodeId;
   status(): RaftStatus;
   termAt(index: number): number | undefined;
-  entryAt(index: number): Entry | undefined;
+  entryAt(index: number): LogEntry | undefined;
 };
 
 /** The log that a member, running or crashed, has on disk. */
@@ -31,7 +31,7 @@ type Seen = {
   terms: number[];
   first: number;
 };
-type Known = { readonly prevTerm: number | undefined; readonly entry: Entry };
+type Known = { readonly prevTerm: number | undefined; readonly entry: LogEntry };
 
 /**
  * Watches a group over a whole run: call `check` after every step, `crashed` when a node loses its memory. It remembers
@@ -121,7 +121,7 @@ export class GroupInvariants {
     let uncommittedChanges = 0;
     for (let index = now.lastIndex; index >= now.firstIndex; index--) {
       if (index < low && index <= now.commit) break;
-      const entry = node.entryAt(index) as Entry;
+      const entry = node.entryAt(index) as LogEntry;
       if (entry.type === 'config' && index > now.commit) uncommittedChanges++;
       if (index < low) continue;
       seen.terms[index] = entry.term;
@@ -132,7 +132,7 @@ export class GroupInvariants {
     }
   }
 
-  #checkEntry(now: RaftStatus, entry: Entry, prevTerm: number | undefined): void {
+  #checkEntry(now: RaftStatus, entry: LogEntry, prevTerm: number | undefined): void {
     if (prevTerm !== undefined && prevTerm > entry.term) {
       broken('terms never fall along a log', now, `${entry.index}`);
     }

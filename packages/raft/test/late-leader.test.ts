@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EMPTY_CONF_STATE, type Entry, MemoryLog } from '../src/index.ts';
+import { EMPTY_CONF_STATE, type LogEntry, MemoryLog } from '../src/index.ts';
 import { GroupInvariants, type NodeView } from './invariants.ts';
 
-const entry = (index: number, term: number): Entry => ({
+const entry = (index: number, term: number): LogEntry => ({
   index,
   term,
   type: 'normal',
@@ -12,7 +12,7 @@ const entry = (index: number, term: number): Entry => ({
 const confState = { ...EMPTY_CONF_STATE, voters: [1n, 2n, 3n] };
 
 /** A node that leads `term` with the log given and has committed up to `commit`. */
-function leading(id: bigint, term: number, commit: number, entries: readonly Entry[]): NodeView {
+function leading(id: bigint, term: number, commit: number, entries: readonly LogEntry[]): NodeView {
   const log = new MemoryLog();
   log.append(entries);
   const { lastIndex } = log;
@@ -29,7 +29,7 @@ function leading(id: bigint, term: number, commit: number, entries: readonly Ent
   };
 }
 
-const disk = (id: bigint, entries: readonly Entry[]) => {
+const disk = (id: bigint, entries: readonly LogEntry[]) => {
   const log = new MemoryLog();
   log.append(entries);
   return { id, compactedIndex: 0, lastIndex: log.lastIndex, term: (index: number) => log.term(index) };

@@ -3,8 +3,8 @@ import { Prng } from '@muster/base';
 import {
   type ConfState,
   EMPTY_CONF_STATE,
-  type Entry,
   type HardState,
+  type LogEntry,
   MemoryLog,
   type Message,
   type MessageType,
@@ -15,7 +15,7 @@ import {
 
 export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-export function entry(index: number, term: number, text = `${index}@${term}`): Entry {
+export function entry(index: number, term: number, text = `${index}@${term}`): LogEntry {
   return { index, term, type: 'normal', data: bytes(text) };
 }
 
@@ -57,7 +57,7 @@ export class Lone {
   readonly log = new MemoryLog();
   readonly node: RaftNode;
   readonly sent: Message[] = [];
-  readonly committed: Entry[] = [];
+  readonly committed: LogEntry[] = [];
   readonly reads: { context: number; index: number }[] = [];
   readonly waiting: Ready[] = [];
 

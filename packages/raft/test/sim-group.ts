@@ -6,8 +6,8 @@ import {
   type ConfState,
   decodeConfChange,
   EMPTY_CONF_STATE,
-  type Entry,
   type HardState,
+  type LogEntry,
   MemoryLog,
   type Message,
   type NodeId,
@@ -40,7 +40,7 @@ export class SimMember {
   confState: ConfState;
   readonly bootConf: ConfState;
   unpersisted: Ready[] = [];
-  toApply: Entry[] = [];
+  toApply: LogEntry[] = [];
 
   constructor(id: NodeId, confState: ConfState) {
     this.id = id;
@@ -277,7 +277,7 @@ export class SimGroup {
     this.reads.push({ id, context, index });
   }
 
-  #recordApplied(m: SimMember, entry: Entry): void {
+  #recordApplied(m: SimMember, entry: LogEntry): void {
     const known = this.history[entry.index];
     if (known === undefined) {
       assert.equal(entry.index, this.history.length);

@@ -2,7 +2,7 @@
 import { strict as assert } from 'node:assert';
 import { describe, test } from 'node:test';
 import { expectMarks } from '@muster/base/testing';
-import { type Entry, encodeConfChange, type NodeId } from '../src/index.ts';
+import { encodeConfChange, type LogEntry, type NodeId } from '../src/index.ts';
 import { bytes, entry, Lone, voters } from './lone.ts';
 import { change, ledBy, without } from './sim-group.ts';
 
@@ -78,7 +78,7 @@ describe('section 4.1: one membership change at a time', () => {
 
   test('nobody stands for election while a committed change waits to be applied', (t) => {
     expectMarks(t, 'raft: election-waits-for-a-membership-change');
-    const config: Entry = {
+    const config: LogEntry = {
       index: 1,
       term: 1,
       type: 'config',
@@ -161,7 +161,7 @@ describe('section 4.2: availability through changes', () => {
 describe('news of a commit that come with votes', () => {
   test('end a candidacy that counts by a configuration out of date', (t) => {
     expectMarks(t, 'raft: candidacy-ends-by-a-membership-change');
-    const config: Entry = {
+    const config: LogEntry = {
       index: 1,
       term: 1,
       type: 'config',

@@ -1,17 +1,17 @@
 export { EVENT_TYPES } from '@muster/services';
 export { Keyring } from '@muster/store-access/keyring';
 export type { KnownService } from './cache/cached-service.ts';
-export type { ServiceCache, ServiceQuery, Subscription } from './cache/service-cache.ts';
+export type { CacheSubscription, ServiceCache, ServiceQuery } from './cache/service-cache.ts';
 export { type GatewayEntry, Gateways } from './callers/gateways.ts';
 export { observeWatches } from './callers/grpc-observers.ts';
 export type { SocketClient } from './callers/socket-client.ts';
-export type { Listing } from './catalog/listing.ts';
+export type { CatalogListing } from './catalog/listing.ts';
 export type { ServiceState, Snapshot } from './catalog/snapshot.ts';
-export { Session } from './election/session.ts';
+export { ServerSession } from './election/session.ts';
 export { auditAdministration } from './events/administration.ts';
 export { type AuditOptions, auditWrites } from './events/audit.ts';
-export type { Delivery, Receiver } from './events/webhook.ts';
-export { listKeys, type Position, Reflector } from './reflector/reflector.ts';
+export type { Receiver, WebhookDelivery } from './events/webhook.ts';
+export { listKeys, Reflector, type StorePosition } from './reflector/reflector.ts';
 export {
   HISTORY_LIMITS,
   type InstanceQuery,

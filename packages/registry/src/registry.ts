@@ -8,7 +8,7 @@ import {
   KvError,
   type ServiceSelection,
 } from '@muster/contract';
-import type { CallOptions, EtcdApi, WatchHandle, WatchSink } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions, WatchHandle, WatchSink } from '@muster/kv';
 import {
   decodeInstance,
   findCatchAll,
@@ -19,7 +19,7 @@ import {
 } from '@muster/services';
 import { StoreContext, type StoreOptions } from '@muster/store-access';
 import { ServiceCache } from './cache/service-cache.ts';
-import { Callers, type ObserversQuery, type ServerOptions } from './callers/callers.ts';
+import { Callers, type ObserversQuery, type ServerOnlyOptions } from './callers/callers.ts';
 import type { CallsQuestion } from './callers/calls.ts';
 import type { Users } from './callers/logins.ts';
 import { Observers } from './callers/observers.ts';
@@ -27,7 +27,7 @@ import { SocketClient } from './callers/socket-client.ts';
 import { CATALOG_LIMITS, Catalog, type CatalogLimits } from './catalog/catalog.ts';
 import { findNamespaces } from './catalog/namespaces.ts';
 import { selectInstances } from './catalog/selection.ts';
-import { Session } from './election/session.ts';
+import { ServerSession } from './election/session.ts';
 import { Audit, type AuditOptions } from './events/audit.ts';
 import { EVENT_LIMITS, type EventQuery, Events } from './events/events.ts';
 import type { EventLimits } from './events/recorder.ts';
@@ -35,7 +35,7 @@ import { Inquiry } from './evidence/inquiry.ts';
 import { Observations } from './evidence/observations.ts';
 import { FEED_LIMITS, type FeedLimits, ServiceFeeds } from './feeds/service-feeds.ts';
 import { type Registrants, Revocations } from './revocation/revocations.ts';
-import { Rollouts } from './rollouts/rollouts.ts';
+import { CanaryRollouts } from './rollouts/rollouts.ts';
 import { RoutingTable } from './routing/routing-table.ts';
 import { RulesStore } from './routing/rules.ts';
 import { type KeyFile, SecretKeys } from './secrets/secret-keys.ts';
@@ -45,7 +45,7 @@ import { PeerQueries } from './store/peer-queries.ts';
 import { type TrafficQuery, TrafficReader } from './traffic/traffic.ts';
 import { TrafficTable } from './traffic/traffic-table.ts';
 import { noProberWarning } from './writer/checks.ts';
-import type { Change, Writer } from './writer/compare-and-set.ts';
+import type { InstanceWrite, Writer } from './writer/compare-and-set.ts';
 import { deregister, deregisterIfListed } from './writer/deregister.ts';
 import { noSuchInstance } from './writer/errors.ts';
 import { heartbeat } from './writer/heartbeat.ts';
@@ -67,7 +67,7 @@ export const REGISTRY_LIMITS: RegistryLimits = {
 };
 
 export type RegistryOptions = StoreOptions &
-  ServerOptions &
+  ServerOnlyOptions &
   Partial<EventLimits> & {
     readonly limits?: RegistryLimits;
     readonly users?: Users | undefined;
@@ -127,7 +127,7 @@ export class Registry {
   readonly rules: RulesStore;
   /** Gathers the calls by which canaries and trials are evaluated. */
   readonly inquiry: Inquiry;
-  readonly rollouts: Rollouts;
+  readonly rollouts: CanaryRollouts;
   /** Ends the calls to what a revoked login has registered, once a server has it `run`. */
   readonly revocations: Revocations;
   /** The questions that servers ask each other. */
@@ -135,7 +135,7 @@ export class Registry {
   /** Encrypts the secrets of configurations and checks. */
   readonly secretKeys: SecretKeys;
   /** Calls the store with the server's own permissions. */
-  readonly session: Session;
+  readonly session: ServerSession;
   /** Lets a call of `session` read the catalog, the events and the traffic. Through `context`, a gateway's call would lack its own login. */
   readonly ownContext: StoreContext;
   readonly #writer: Writer;
@@ -150,7 +150,7 @@ export class Registry {
     this.context = context;
     this.catalog = new Catalog(context, limits);
     this.ownContext = new StoreContext({ ...context, api: options.ownApi ?? options.api });
-    const session = new Session(this.ownContext, undefined, ROUTING_REMEDY);
+    const session = new ServerSession(this.ownContext, undefined, ROUTING_REMEDY);
     this.session = session;
     const table = new RoutingTable(session, options.allowsLanes ?? false);
     this.routing = table;
@@ -172,7 +172,7 @@ export class Registry {
     const observations = new Observations(context.clock, this.traffic, announce);
     this.inquiry = new Inquiry(context.clock, observations, this.peerQueries);
     const { catalog, rules, inquiry } = this;
-    this.rollouts = new Rollouts({ context, session, catalog, table, rules, inquiry });
+    this.rollouts = new CanaryRollouts({ context, session, catalog, table, rules, inquiry });
     this.#trafficReader = new TrafficReader(context, this.traffic, this.peerQueries);
     this.#callers = new Callers(context, this.observers, this.peerQueries, options);
     this.#feeds = new ServiceFeeds(context, limits);
@@ -187,14 +187,14 @@ export class Registry {
    * const name = { ns: 'default', service: 'orders', id: 'a' };
    * const { lease, ttlSeconds } = await registry.register(name, { url: 'http://10.0.0.7:8080' }, { token });
    */
-  async register(name: InstanceId, fields: InstancePut, call: CallOptions, precondition?: Precondition) {
+  async register(name: InstanceId, fields: InstancePut, call: EtcdCallOptions, precondition?: Precondition) {
     const registered = await register(this.#begin(name, call, precondition), fields);
     await this.revocations.restoreInstance(name);
     return registered;
   }
 
   /** Says why a registration may get no calls: nobody runs its check, or its address is local. It never rejects. */
-  async findWarning(put: InstancePut, call: CallOptions): Promise<string | undefined> {
+  async findWarning(put: InstancePut, call: EtcdCallOptions): Promise<string | undefined> {
     const { api } = this.context;
     return (put.check && (await noProberWarning(api, call))) ?? (await loopbackWarning(api, put, call));
   }
@@ -204,7 +204,7 @@ export class Registry {
    * more than a tenth. Rejects with INSTANCE_EXPIRED if the instance has to register again, and with CONFLICT if `leaseId`
    * does not match.
    */
-  heartbeat(name: InstanceId, beat: Heartbeat, call: CallOptions) {
+  heartbeat(name: InstanceId, beat: Heartbeat, call: EtcdCallOptions) {
     return heartbeat(this.#begin(name, call), beat);
   }
 
@@ -212,7 +212,12 @@ export class Registry {
    * Deletes the registration, and revokes its lease unless other keys are attached. Rejects with NOT_FOUND, or with CONFLICT
    * if `lease` is given and the instance has another lease.
    */
-  deregister(name: InstanceId, lease: bigint | undefined, call: CallOptions, precondition?: Precondition) {
+  deregister(
+    name: InstanceId,
+    lease: bigint | undefined,
+    call: EtcdCallOptions,
+    precondition?: Precondition,
+  ) {
     return deregister(this.#begin(name, call, precondition), lease);
   }
 
@@ -220,7 +225,7 @@ export class Registry {
   async forceDeregister(
     name: InstanceId,
     lease: bigint | undefined,
-    call: CallOptions,
+    call: EtcdCallOptions,
     precondition?: Precondition,
   ) {
     await deregisterIfListed(this.#begin(name, call, precondition), lease);
@@ -237,7 +242,7 @@ export class Registry {
   async patchOverride(
     name: InstanceId,
     patch: InstancePatch,
-    call: CallOptions,
+    call: EtcdCallOptions,
     precondition?: Precondition,
   ) {
     const { header, kv } = await patchOverride(this.#begin(name, call, precondition), patch);
@@ -246,17 +251,17 @@ export class Registry {
   }
 
   /** Clears the status of the override, whether or not the instance is registered. */
-  undrain(name: InstanceId, call: CallOptions) {
+  undrain(name: InstanceId, call: EtcdCallOptions) {
     return undrain(this.#begin(name, call));
   }
 
   /** Clears the whole override, whether or not the instance is registered. Rejects with NOT_FOUND if there is none. */
-  clearOverride(name: InstanceId, call: CallOptions) {
+  clearOverride(name: InstanceId, call: EtcdCallOptions) {
     return clearOverride(this.#begin(name, call));
   }
 
   /** Reads one instance, for which the permission for its own key suffices. Rejects with NOT_FOUND. */
-  async getInstance(name: InstanceId, call: CallOptions, serializable = false) {
+  async getInstance(name: InstanceId, call: EtcdCallOptions, serializable = false) {
     const { context } = this;
     const { header, kvs } = await context.api.range({ key: instanceKey(name), serializable }, call);
     await (context.yieldToDecode(kvs[0], call) ?? context.yieldToParse(kvs[0], call));
@@ -272,7 +277,7 @@ export class Registry {
    * const { listing } = await registry.listInstances({ ns, service: 'orders', filter: { zone: 'eu' } }, call);
    * const urls = listing.entries.map(({ value }) => value.url);
    */
-  async listInstances(query: InstanceQuery, call: CallOptions) {
+  async listInstances(query: InstanceQuery, call: EtcdCallOptions) {
     const { header, snapshot } = await this.catalog.read(query, call);
     const list = (limit?: number) =>
       this.context.inSlices(call, snapshot.instances(query.filter ?? {}, limit));
@@ -283,30 +288,34 @@ export class Registry {
   }
 
   /** Counts the instances of each service that has any, in the order of the names. */
-  async listServices(query: CatalogQuery, call: CallOptions) {
+  async listServices(query: CatalogQuery, call: EtcdCallOptions) {
     const { header, snapshot } = await this.catalog.read(query, call);
     return { header, listing: snapshot.services, digest: snapshot.services.digest };
   }
 
   /** Lists the operators' overrides, including the overrides of instances that are not registered. */
-  async listOverrides(query: CatalogQuery, call: CallOptions) {
+  async listOverrides(query: CatalogQuery, call: EtcdCallOptions) {
     const { header, snapshot } = await this.catalog.read(query, call);
     return { header, listing: await this.context.inSlices(call, snapshot.overrides()) };
   }
 
   /** Finds up to `limit` namespaces that have keys of services. `more` is true if there may be further namespaces. */
-  listNamespaces(query: { readonly limit: number; readonly serializable: boolean }, call: CallOptions) {
+  listNamespaces(query: { readonly limit: number; readonly serializable: boolean }, call: EtcdCallOptions) {
     return findNamespaces(this.context.api, query, call);
   }
 
   /** Lists some of a namespace's instances at each of the addresses, which `socketAddress` must have returned. */
-  async findInstances(query: Omit<CatalogQuery, 'service'>, addresses: readonly string[], call: CallOptions) {
+  async findInstances(
+    query: Omit<CatalogQuery, 'service'>,
+    addresses: readonly string[],
+    call: EtcdCallOptions,
+  ) {
     const { header, snapshot } = await this.catalog.read({ ...query, service: '*' }, call);
     return { header, listing: snapshot.at(new Set(addresses)) };
   }
 
   /** Lists the first of a namespace's instances that have all words of the search. Those in lanes come last. */
-  async searchInstances(query: Omit<CatalogQuery, 'service'>, search: string, call: CallOptions) {
+  async searchInstances(query: Omit<CatalogQuery, 'service'>, search: string, call: EtcdCallOptions) {
     const { header, snapshot } = await this.catalog.read({ ...query, service: '*' }, call);
     await this.routing.loading;
     const steps = snapshot.search(search, this.routing.listLaneInstances(query.ns));
@@ -317,7 +326,7 @@ export class Registry {
    * Picks a serving instance at random by weight and by the catch-all route, for clients such as shell scripts that keep no
    * state to balance with. `picked.value` is the instance. Rejects with NO_INSTANCE.
    */
-  async pick(query: InstanceQuery, call: CallOptions) {
+  async pick(query: InstanceQuery, call: EtcdCallOptions) {
     const { context } = this;
     const { header, snapshot } = await this.catalog.read(query, call);
     await this.routing.loading;
@@ -347,7 +356,7 @@ export class Registry {
    * Works like `EtcdApi.watch` on the keys of a service or a prefix, with previous values. `startRevision` 0 means from now on. The
    * subscribers of a service that are the same user share one watch of the store, and subscribers that are behind catch up from memory.
    */
-  watch(query: CatalogQuery, startRevision: number, sink: WatchSink, call: CallOptions): WatchHandle {
+  watch(query: CatalogQuery, startRevision: number, sink: WatchSink, call: EtcdCallOptions): WatchHandle {
     return this.#feeds.watch(query, startRevision, sink, call);
   }
 
@@ -369,12 +378,12 @@ export class Registry {
    * const { result } = await registry.listObservers({ ns, service: 'orders', wait: { ms: 10_000 } }, call);
    * if (result.allSeen) await stopInstance();
    */
-  listObservers(query: ObserversQuery, call: CallOptions) {
+  listObservers(query: ObserversQuery, call: EtcdCallOptions) {
     return this.#callers.listObservers(query, call);
   }
 
   /** Tells who calls whom, on all servers. `result` is a `CallList`, which names only the services that the client may read. */
-  listCalls(query: CallsQuestion, call: CallOptions) {
+  listCalls(query: CallsQuestion, call: EtcdCallOptions) {
     return this.#callers.listCalls(query, call);
   }
 
@@ -385,12 +394,12 @@ export class Registry {
    * const { result } = await registry.readTraffic({ ns, service: 'orders', by: 'version' }, call);
    * const failing = result.rows.filter(({ failingSince }) => failingSince);
    */
-  readTraffic(query: TrafficQuery, call: CallOptions, context = this.context) {
+  readTraffic(query: TrafficQuery, call: EtcdCallOptions, context = this.context) {
     return this.#trafficReader.read(query, call, context);
   }
 
   /** Lists the instances in lanes that the client may read, with their traffic if that is asked for. `result` is a `Lanes`. */
-  async listLanes(ns: string, withTraffic: boolean, call: CallOptions) {
+  async listLanes(ns: string, withTraffic: boolean, call: EtcdCallOptions) {
     const { header, result } = await this.rules.listLanes(ns, call);
     if (!withTraffic || result.instances.length === 0) return { header, result };
     const instances = await this.#trafficReader.describeLanes(ns, result.instances, call);
@@ -401,12 +410,12 @@ export class Registry {
    * Lists the events that the client may read, newest first. `result` is an `EventList`. Rejects with FOREIGN_EPOCH for a
    * cursor of another store, and with NOT_CAPABLE if the server itself may not read the events.
    */
-  listEvents(query: EventQuery, call: CallOptions, context = this.context) {
+  listEvents(query: EventQuery, call: EtcdCallOptions, context = this.context) {
     return this.#events.list(query, call, context);
   }
 
   /** Lists the origins of imported instances, for a client that may read all services. `result` is a `SyncStatus`. */
-  async getSyncStatus(ns: string, call: CallOptions) {
+  async getSyncStatus(ns: string, call: EtcdCallOptions) {
     await this.context.refuseScopedToken(call);
     const { header } = await checkAccess(this.context.api, { ns, service: '*' }, call);
     await this.routing.loading;
@@ -435,7 +444,7 @@ export class Registry {
     void this.events.close();
   }
 
-  #begin(name: InstanceId, call: CallOptions, precondition?: Precondition): Change {
+  #begin(name: InstanceId, call: EtcdCallOptions, precondition?: Precondition): InstanceWrite {
     return {
       context: this.context,
       writer: this.#writer,

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { Prng, sleep, utf8, utf8Text } from '@muster/base';
 import { KvError, type RegistryEvent } from '@muster/contract';
-import type { CallOptions, EtcdApi, Event } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions, Event } from '@muster/kv';
 import { login, withUsers } from '../../member/test/auth-harness.ts';
 import { SimCluster, type SimMember } from '../../member/test/sim-cluster.ts';
 import { putConfigRecord, type RecordingServer, startRecording } from './recording-server.ts';
@@ -62,7 +62,7 @@ class Model {
   readonly #prng: Prng;
   readonly #cluster: SimCluster;
   readonly #servers = new Map<SimMember, RecordingServer>();
-  readonly #calls = {} as Record<User, CallOptions>;
+  readonly #calls = {} as Record<User, EtcdCallOptions>;
   readonly #names: { ns: string; service: string; id: string }[] = [];
   readonly #expected: Line[] = [];
   readonly #followed: RegistryEvent[] = [];

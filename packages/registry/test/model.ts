@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { type Clock, Prng, utf8 } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { CallOptions, EtcdApi, ResponseHeader } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions, ResponseHeader } from '@muster/kv';
 import { instanceKey, serviceSpan, servicesPrefix } from '@muster/services';
 import { login, withUsers } from '../../member/test/auth-harness.ts';
 import { SimCluster, type SimMember } from '../../member/test/sim-cluster.ts';
@@ -48,8 +48,8 @@ class Model {
   readonly #local = new Map<EtcdApi, Catalog>();
   readonly #gateways = new Map<SimMember, Catalog>();
   readonly #digests = new Map<string, unknown>();
-  #root: CallOptions = {};
-  #ann: CallOptions = {};
+  #root: EtcdCallOptions = {};
+  #ann: EtcdCallOptions = {};
   #mayRead = false;
   #acknowledged = 0;
   #cutOff: SimMember | undefined;

@@ -4,10 +4,10 @@ import { concatBytes, runSteps, utf8Text } from '@muster/base';
 import type { Instance } from '@muster/contract';
 import type { KeyValue } from '@muster/kv';
 import { decodeInstance, decodeOverride, isRunning, isServing, parseOverrideKey } from '@muster/services';
-import type { Listing, Snapshot } from '../src/index.ts';
+import type { CatalogListing, Snapshot } from '../src/index.ts';
 import { isSameOverride } from '../src/store/instances.ts';
 
-export function decoded<T>(listing: Listing<T>): T[] {
+export function decoded<T>(listing: CatalogListing<T>): T[] {
   const chunks = Array.from({ length: listing.chunks }, (_, i) => listing.chunk(i));
   return JSON.parse(`[${utf8Text(concatBytes(...chunks))}]`);
 }
@@ -23,7 +23,7 @@ export function assertEqualsScan(
   digests: Map<string, unknown>,
 ): void {
   const instances = kvs.flatMap((kv) => decodeInstance(kv, ns) ?? []);
-  const same = (what: string, listing: Listing<unknown>, expected: unknown): void => {
+  const same = (what: string, listing: CatalogListing<unknown>, expected: unknown): void => {
     assert.deepEqual(decoded(listing), expected, `the ${what} differ from a scan`);
     const name = `${what} ${listing.digest}`;
     assert.deepEqual(digests.get(name) ?? expected, expected, `one digest stands for different ${what}`);

@@ -1,6 +1,6 @@
 import { type Prng, utf8 } from '@muster/base';
 import { CONFIG_RECORDS_PREFIX } from '@muster/contract';
-import type { CallOptions, EtcdApi, RequestOp } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions, RequestOp } from '@muster/kv';
 import type { LocalApi } from '../../member/src/index.ts';
 import type { SimMember } from '../../member/test/sim-cluster.ts';
 import { auditWrites, Registry, type RegistryOptions } from '../src/index.ts';
@@ -14,7 +14,7 @@ export function startRecording(m: SimMember, prng: Prng, options: Partial<Regist
   const lines: object[] = [];
   const note = (fields: object, message: string) => void lines.push({ ...fields, message });
   const log = { debug() {}, info: note, warn: note };
-  const identify = (call: CallOptions) => store.asUser(call, (name) => name);
+  const identify = (call: EtcdCallOptions) => store.asUser(call, (name) => name);
   const writes = auditWrites(store, { log, identify });
   const api: EtcdApi = Object.setPrototypeOf(writes, store);
   const registry = new Registry({

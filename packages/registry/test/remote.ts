@@ -1,5 +1,5 @@
 import type { Clock } from '@muster/base';
-import type { CallOptions, EtcdApi, WatchHandle } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions, WatchHandle } from '@muster/kv';
 
 /**
  * Makes a store in this process behave as one across a network. Nothing is `internal`, the responses of a watch come late,
@@ -10,7 +10,7 @@ export function remote(
   clock: Clock,
   delayMs: () => number,
 ): EtcdApi {
-  const outside = (options?: CallOptions): CallOptions => ({ ...options, internal: false });
+  const outside = (options?: EtcdCallOptions): EtcdCallOptions => ({ ...options, internal: false });
   const api: Pick<EtcdApi, 'range' | 'watch'> = {
     range: (request, options) => store().range(request, outside(options)),
     watch(request, sink, options) {

@@ -4,7 +4,7 @@
  */
 import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
-import { type LockAction, type LockEvent, LockSession, type QueueEntry } from '../src/locks/lock-session.ts';
+import { type LockAction, type LockEntry, type LockEvent, LockSession } from '../src/locks/lock-session.ts';
 
 const TTL_MS = 2_000;
 const RESEND_MS = 300;
@@ -63,7 +63,7 @@ class Registry {
     return key && { createRevision: key.createRevision, isAlone: this.#queue().length === 1 };
   }
 
-  look(lease: number, createRevision: number): { readonly isThere: boolean; readonly before?: QueueEntry } {
+  look(lease: number, createRevision: number): { readonly isThere: boolean; readonly before?: LockEntry } {
     const older = this.#queue().filter((standing) => standing.createRevision < createRevision);
     const before = older.sort((a, b) => b.createRevision - a.createRevision)[0];
     return { isThere: this.#keys.has(`queue/${lease}`), ...(before && { before }) };
@@ -87,7 +87,7 @@ class Registry {
     this.#changed();
   }
 
-  has({ key, createRevision }: QueueEntry): boolean {
+  has({ key, createRevision }: LockEntry): boolean {
     return this.#keys.get(key)?.createRevision === createRevision;
   }
 
@@ -102,7 +102,7 @@ class Registry {
     return key;
   }
 
-  #queue(): QueueEntry[] {
+  #queue(): LockEntry[] {
     return [...this.#keys]
       .filter(([key]) => key.startsWith('queue/'))
       .map(([key, { createRevision }]) => ({ key, createRevision }));

@@ -1,6 +1,6 @@
 export { EVENT_TYPES, formatEventSentence, SYNC_STATES, wordEvent } from './events/describe-event.ts';
 export { hideHeaders, NO_VERDICT, parseCheck, type StoredCheck } from './instance/health-check.ts';
-export { type Instance, instanceIdentity, REGISTRATION_TTL_MS } from './instance/instance.ts';
+export { instanceIdentity, type KnownInstance, REGISTRATION_TTL_MS } from './instance/instance.ts';
 export { isInstanceUrl } from './instance/instance-address.ts';
 export {
   type Author,
@@ -28,18 +28,18 @@ export {
   checkValue,
   checkValues,
   checkWellFormed,
-  type Field,
   FieldError,
   type Fields,
   INSTANCE_FIELDS,
   INSTANCE_FILTERS,
+  type InstanceField,
   isMap,
   isWithin,
   NAME_FIELDS,
   PATTERN_FIELDS,
+  type ParsedRegistration,
   parseRegistration,
   REASON,
-  type Registration,
 } from './instance/instance-schema.ts';
 export {
   computeSlowStart,
@@ -124,12 +124,12 @@ export {
   type Dial,
   type DialResult,
   INSTANCE_CONNECT_TIMEOUT_MS,
-  type Probe,
-  type ProbeResult,
+  type PortProbe,
+  type PortProbeResult,
 } from './source/probe.ts';
 export { type RegisteredProtocol, RegisteredProtocols } from './source/registered-protocols.ts';
 export { PROBE_INTERVAL_MS, RetainingSource } from './source/retaining-source.ts';
-export { type Change, isRevoked, type Source } from './source/source.ts';
+export { type InstanceSource, isRevoked, type SourceChange } from './source/source.ts';
 export { CONFIRMATION_MS, type Confirm, getLeaseMs, toConfirmedName } from './source/standing.ts';
 export { isSuccessor } from './source/successors.ts';
 export {
@@ -138,10 +138,10 @@ export {
   classifyService,
   describeConnections,
   describeProblem,
-  type Evidence,
   explainStillCalled,
   formatStatuses,
   isPlainTcp,
+  type StatusFacts,
   TOLERATED_ERROR_SHARE,
 } from './status/conditions.ts';
 export { findCrash, findOutageStart, needsEvents } from './status/outages.ts';

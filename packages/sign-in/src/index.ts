@@ -2,17 +2,21 @@
 import * as oauth from 'oauth4webapi';
 
 /** An entry of `GET /v1/auth/issuers`. The `audience` is also the client id. */
-export type Issuer = { readonly url: string; readonly audience: string; readonly scopes?: readonly string[] };
+export type SignInIssuer = {
+  readonly url: string;
+  readonly audience: string;
+  readonly scopes?: readonly string[];
+};
 
 /** What must be kept, in secret, while the person is at the issuer. */
 export type PendingSignIn = Readonly<Record<'redirectUri' | 'state' | 'nonce' | 'verifier', string>> & {
-  readonly issuer: Issuer;
+  readonly issuer: SignInIssuer;
   readonly scopes: readonly string[];
 };
 
 /** `token` is the ID token. It is valid for `lifetimeMs` from `askedAtMs`, by this machine's clock and whatever the issuer's says. */
 export type SignIn = {
-  readonly issuer: Issuer;
+  readonly issuer: SignInIssuer;
   readonly token: string;
   readonly refreshToken?: string | undefined;
   readonly askedAtMs: number;
@@ -25,7 +29,7 @@ const REQUEST_TIMEOUT_MS = 10_000;
 
 /** Resolves with the URL to which the person must go. The issuer then sends them to `redirectUri`. */
 export async function beginSignIn(
-  issuer: Issuer,
+  issuer: SignInIssuer,
   redirectUri: string,
 ): Promise<{ readonly url: string; readonly pending: PendingSignIn }> {
   if (!crypto.subtle)
@@ -59,7 +63,7 @@ export async function beginSignIn(
  * Returns the issuer with which to begin again if `query` refuses the default scopes, and otherwise `undefined`. Dex tells groups only
  * with the scope `groups`, whereas Keycloak lists that scope also if only its other clients may ask for it.
  */
-export function narrowScopes(pending: PendingSignIn, query: URLSearchParams): Issuer | undefined {
+export function narrowScopes(pending: PendingSignIn, query: URLSearchParams): SignInIssuer | undefined {
   const { issuer, scopes, state } = pending;
   const isRefused = query.get('state') === state && query.get('error') === 'invalid_scope';
   if (!isRefused || issuer.scopes) return undefined;
@@ -153,7 +157,7 @@ type Exchange<T> = (
 
 /** Runs `exchange` with the issuer's discovery document, and words its failures. One time limit covers all requests. */
 async function ask<T>(
-  { url, audience }: Issuer,
+  { url, audience }: SignInIssuer,
   exchange: Exchange<T>,
   timeoutMs = REQUEST_TIMEOUT_MS,
 ): Promise<T> {

@@ -1,6 +1,6 @@
 /** Performs an act on any store: in one log entry where that is possible, and otherwise with etcd's calls. */
 import { ifModRevision, KvError } from '@muster/contract';
-import type { ActRequest, ActResult, CallOptions, EtcdApi, RequestOp, WithHeader } from '@muster/kv';
+import type { ActRequest, ActResult, EtcdApi, EtcdCallOptions, RequestOp, WithHeader } from '@muster/kv';
 import { isImplicitLease, revokeGranted, revokeUnused } from './implicit-leases.ts';
 import type { StoreContext } from './store-context.ts';
 
@@ -17,7 +17,7 @@ type OnWritten = (revision: number) => void;
 export async function performAct(
   store: ActStore,
   act: ActRequest,
-  call: CallOptions,
+  call: EtcdCallOptions,
   onWritten?: OnWritten,
 ): Promise<WithHeader<ActResult>> {
   const { api } = store;
@@ -29,7 +29,12 @@ export async function performAct(
   return atOnce;
 }
 
-async function performInSteps(store: ActStore, act: ActRequest, call: CallOptions, onWritten?: OnWritten) {
+async function performInSteps(
+  store: ActStore,
+  act: ActRequest,
+  call: EtcdCallOptions,
+  onWritten?: OnWritten,
+) {
   const { grant, release } = act;
   const ttlSeconds = grant ? (await store.api.leaseGrant(grant, call)).ttlSeconds : 0;
 
@@ -47,7 +52,7 @@ async function performInSteps(store: ActStore, act: ActRequest, call: CallOption
 async function write(
   api: EtcdApi,
   { compare, writes, thenDelete: key }: ActRequest,
-  call: CallOptions,
+  call: EtcdCallOptions,
   onWritten?: OnWritten,
 ) {
   const written = await api.txn({ compare, success: writes, failure: [] }, call);

@@ -5,7 +5,7 @@
  */
 import { crc32c, type Prng, utf8 } from '@muster/base';
 import { GrpcCode, idToHex, KvError, unless } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import type { StoreContext } from './store-context.ts';
 
 const CHECK_BITS = 32n;
@@ -27,7 +27,7 @@ type ImplicitLeaseOptions = {
   readonly ttlSeconds: number;
   /** The write is unconditional, so the key's lease may be renewed before it. */
   readonly isSure: boolean;
-  readonly call: CallOptions;
+  readonly call: EtcdCallOptions;
 };
 
 /** Writes a key under its own lease. It renews the current lease if the TTL matches, and grants one otherwise. */
@@ -89,7 +89,7 @@ async function keptLease(
 export async function readLeaseLocally(
   context: StoreContext,
   key: Uint8Array,
-  call: CallOptions,
+  call: EtcdCallOptions,
   internal = true,
 ): Promise<{ readonly lease: bigint } | undefined> {
   try {
@@ -105,7 +105,7 @@ export async function readLeaseLocally(
 export async function revokeUnused(
   context: Pick<StoreContext, 'api' | 'log'>,
   id: bigint,
-  call: CallOptions,
+  call: EtcdCallOptions,
 ): Promise<void> {
   try {
     await context.api.leaseRevokeUnused({ id }, { ...call, internal: true });
@@ -123,7 +123,7 @@ export async function revokeUnused(
 export async function revokeGranted(
   context: Pick<StoreContext, 'api' | 'log'>,
   id: bigint,
-  call: CallOptions,
+  call: EtcdCallOptions,
 ): Promise<void> {
   const { api, log } = context;
   const own = { ...call, internal: true };
@@ -141,7 +141,7 @@ export async function revokePrevious(
   context: StoreContext,
   key: Uint8Array,
   former: { readonly lease: bigint } | undefined,
-  call: CallOptions,
+  call: EtcdCallOptions,
 ): Promise<void> {
   if (former !== undefined && isImplicitLease(former.lease, key))
     await revokeUnused(context, former.lease, call);

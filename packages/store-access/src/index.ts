@@ -9,5 +9,5 @@ export {
   revokeUnused,
   underImplicitLease,
 } from './implicit-leases.ts';
-export { type Sample, SCAN_LIMITS, type ScanLimits, type Slice, scan, startingOver } from './scan.ts';
+export { SCAN_LIMITS, type ScanLimits, type ScanSlice, type ScanTotals, scan, startingOver } from './scan.ts';
 export { StoreContext, type StoreOptions } from './store-context.ts';

@@ -1,7 +1,7 @@
 /** Reads a range of keys in slices of bounded size, all of them at one revision. */
 import { keyAfter } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { CallOptions, EtcdApi, KeyValue, RangeRequest, ResponseHeader } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions, KeyValue, RangeRequest, ResponseHeader } from '@muster/kv';
 
 export const SCAN_LIMITS = {
   /** The target size of one slice, that is, one range call of a scan for a page or a snapshot. */
@@ -17,7 +17,7 @@ export const SCAN_LIMITS = {
 export type ScanLimits = Readonly<typeof SCAN_LIMITS>;
 
 /** The entries that have been read so far. Their average size decides how many the next slice asks for. */
-export type Sample = { items: number; bytes: number };
+export type ScanTotals = { items: number; bytes: number };
 
 type ScanOptions = {
   readonly span: Pick<RangeRequest, 'key' | 'rangeEnd'>;
@@ -32,10 +32,10 @@ type ScanOptions = {
   /** Counts the span's keys with the first slice, which costs more than reading the slice. */
   readonly counted?: boolean;
   /** What earlier scans of the same keys have read. This scan adds to it. */
-  readonly sample?: Sample;
+  readonly sample?: ScanTotals;
 };
 
-export type Slice = {
+export type ScanSlice = {
   readonly header: ResponseHeader;
   /** This is the same in all slices. */
   readonly revision: number;
@@ -53,15 +53,15 @@ export function scan(
   api: EtcdApi,
   options: ScanOptions,
   limits: ScanLimits,
-  call: CallOptions,
-): AsyncIterableIterator<Slice, undefined> {
+  call: EtcdCallOptions,
+): AsyncIterableIterator<ScanSlice, undefined> {
   let { key, rangeEnd } = options.span;
   let revision = options.revision ?? 0;
   let left = options.limit ?? Number.POSITIVE_INFINITY;
   const { sample = { items: 0, bytes: 0 } } = options;
   let counts = options.counted === true;
   let isDone = false;
-  const read = async (): Promise<Slice> => {
+  const read = async (): Promise<ScanSlice> => {
     const size = options.keysOnly ? limits.scanItems : countFittingItems(sample, limits);
     const request: RangeRequest = {
       key,
@@ -95,7 +95,7 @@ export function scan(
 }
 
 /** Returns how many keys to ask for, so that a slice has about `sliceBytes`. */
-function countFittingItems({ items, bytes }: Sample, limits: ScanLimits): number {
+function countFittingItems({ items, bytes }: ScanTotals, limits: ScanLimits): number {
   if (items === 0) return limits.sliceItemsFirst;
   const fitting = Math.floor(limits.sliceBytes / Math.max(1, bytes / items));
   return Math.max(1, Math.min(limits.scanItems, fitting));
@@ -108,7 +108,7 @@ function countFittingItems({ items, bytes }: Sample, limits: ScanLimits): number
  */
 export async function startingOver<T>(
   { snapshotAttempts }: ScanLimits,
-  read: (sample: Sample) => Promise<T>,
+  read: (sample: ScanTotals) => Promise<T>,
 ): Promise<T> {
   const sample = { items: 0, bytes: 0 };
   for (let attempt = 0; attempt < snapshotAttempts; attempt++) {

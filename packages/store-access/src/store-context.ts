@@ -1,7 +1,7 @@
 import { getScheduler, MemoryBudget, type Scheduler, whileWanted } from '@muster/admission';
 import { type Clock, type Log, orElse, type Prng, type Steps } from '@muster/base';
 import { isScopedToken, KvError } from '@muster/contract';
-import type { CallOptions, EtcdApi, KeyValue } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions, KeyValue } from '@muster/kv';
 
 export type StoreOptions = {
   readonly api: EtcdApi;
@@ -40,7 +40,7 @@ export class StoreContext {
    * Call this before telling a client what the server knows of members or of other clients. It rejects for a scoped
    * token, unless authentication is off. Only the store knows that, so it is asked for something that no scope covers.
    */
-  async refuseScopedToken(call: CallOptions): Promise<void> {
+  async refuseScopedToken(call: EtcdCallOptions): Promise<void> {
     if (isScopedToken(call.token))
       await this.api.memberList({ linearizable: false }, this.leaderlessCall(call));
   }
@@ -49,13 +49,13 @@ export class StoreContext {
    * Runs `work`, which decodes a value that was read. Large values yield first, because reads that wait together also end
    * together. They count against the budget meanwhile. Throws TOO_MANY_REQUESTS if one finds no room.
    */
-  decoding<T>(kv: KeyValue | undefined, call: CallOptions, work: () => T | Promise<T>): T | Promise<T> {
+  decoding<T>(kv: KeyValue | undefined, call: EtcdCallOptions, work: () => T | Promise<T>): T | Promise<T> {
     const release = this.#reserveIfLarge(kv, call);
     return release ? this.scheduler.yield(call.caller).then(work).finally(release) : work();
   }
 
   /** Like `decoding`, for work that follows an `await` of the result. */
-  yieldToDecode(kv: KeyValue | undefined, call: CallOptions): Promise<void> | undefined {
+  yieldToDecode(kv: KeyValue | undefined, call: EtcdCallOptions): Promise<void> | undefined {
     const release = this.#reserveIfLarge(kv, call);
     if (release === undefined) return undefined;
     // The caller needs this very promise. Each one chained to it would let another waiter begin in the same slice.
@@ -65,17 +65,17 @@ export class StoreContext {
   }
 
   /** Await this before decoding a previous value. The write cannot be refused any more, so without room it does not wait. */
-  yieldAfterWrite(prev: KeyValue | undefined, call: CallOptions): Promise<void> | undefined {
+  yieldAfterWrite(prev: KeyValue | undefined, call: EtcdCallOptions): Promise<void> | undefined {
     return orElse(() => this.yieldToDecode(prev, call), undefined);
   }
 
   /** Await this right before parsing an instance's document or override. It never refuses. */
-  yieldToParse(kv: KeyValue | undefined, call: CallOptions): Promise<void> | undefined {
+  yieldToParse(kv: KeyValue | undefined, call: EtcdCallOptions): Promise<void> | undefined {
     if (kv === undefined || kv.value.length < COSTLY_DOCUMENT_BYTES) return undefined;
     return kv.value.length < LARGE_BYTES ? this.scheduler.yield(call.caller) : this.yieldAfterWrite(kv, call);
   }
 
-  #reserveIfLarge(kv: KeyValue | undefined, { caller }: CallOptions): (() => void) | undefined {
+  #reserveIfLarge(kv: KeyValue | undefined, { caller }: EtcdCallOptions): (() => void) | undefined {
     if (kv === undefined || kv.value.length < LARGE_BYTES) return undefined;
     const release = this.budget.reserve(caller, kv.value.length);
     if (release === undefined) throw new KvError('TOO_MANY_REQUESTS');
@@ -83,17 +83,17 @@ export class StoreContext {
   }
 
   /** Runs long work for a client in slices. It ends with CANCELED if the client leaves. */
-  inSlices<T>({ caller }: CallOptions, steps: Steps<T>): T | Promise<T> {
+  inSlices<T>({ caller }: EtcdCallOptions, steps: Steps<T>): T | Promise<T> {
     return this.scheduler.run(whileWanted(steps, caller), caller);
   }
 
   /** Options for a call that a member can answer even when it is cut off. */
-  leaderlessCall({ requireLeader: _, ...call }: CallOptions): CallOptions {
+  leaderlessCall({ requireLeader: _, ...call }: EtcdCallOptions): EtcdCallOptions {
     return call;
   }
 
   /** Options for a watch: it has no deadline, and ends when the member is cut off, since no events would arrive. */
-  watchCall({ token, source, caller }: CallOptions): CallOptions {
+  watchCall({ token, source, caller }: EtcdCallOptions): EtcdCallOptions {
     return {
       ...(caller && { caller: { connection: caller.connection, address: caller.address, aborted: false } }),
       requireLeader: 'lasting',

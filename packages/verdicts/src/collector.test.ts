@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Collector, countCalls, mergeEvidence } from './collector.ts';
+import { countCalls, EvidenceCollector, mergeEvidence } from './collector.ts';
 import { toCounters } from './counters.ts';
 
 const ORIGIN = { user: '', caller: 'web', operation: 'GET /' };
 const CALL = toCounters({ statuses: { 200: 1 } });
 
 test('a step of a day keeps all its calls in a bounded number of intervals, and the latest stay short', () => {
-  const collector = new Collector();
+  const collector = new EvidenceCollector();
   for (let second = 0; second < 86_400; second += 2) collector.add('control', ORIGIN, CALL, second * 1000);
 
   const { intervals } = collector.evidence;
@@ -17,7 +17,7 @@ test('a step of a day keeps all its calls in a bounded number of intervals, and 
 });
 
 test('the calls that different servers have had in one interval are joined', () => {
-  const [first, second] = [new Collector(), new Collector()];
+  const [first, second] = [new EvidenceCollector(), new EvidenceCollector()];
   first.add('candidate', ORIGIN, CALL, 1100);
   second.add('control', ORIGIN, CALL, 200);
   second.add('control', ORIGIN, CALL, 1400);

@@ -18,7 +18,7 @@ const INTERVAL_MS = 500;
 const INTERVALS_MAX = 120;
 
 /** Says who has made some calls, and what for. */
-export type Origin = {
+type SampleOrigin = {
   /** The login that has reported the calls. It is empty while logins are off. */
   readonly user: string;
   /** The name of the caller. It is empty if that is not known. */
@@ -29,7 +29,7 @@ export type Origin = {
   readonly cohort?: number | undefined;
 };
 
-export type Sample = Origin &
+export type Sample = SampleOrigin &
   Sides<CallCounters> & {
     /** The number of such calls in earlier steps, on both sides together. */
     readonly earlierCalls?: number;
@@ -45,13 +45,13 @@ export type Evidence = {
   readonly intervals: readonly Interval[];
 };
 
-export class Collector {
+export class EvidenceCollector {
   readonly #samples = new Map<string, Sample>();
   readonly #samplesByUser = new Map<string, number>();
   readonly #callsByCohort = new Map<number, number>();
   #intervals: Interval[] = [];
 
-  add(side: Side, origin: Origin, calls: CallCounters, wallMs: number): void {
+  add(side: Side, origin: SampleOrigin, calls: CallCounters, wallMs: number): void {
     addCounters(this.#findSample(origin)[side], calls);
     // A crawler stays on one side, whose seconds would then show nothing but the crawler.
     if (!this.#countCohort(origin, calls)) addCounters(this.#findInterval(wallMs)[side], calls);
@@ -73,7 +73,7 @@ export class Collector {
   }
 
   /** Returns whether the calls come from a cohort that is far busier than the others. */
-  #countCohort({ cohort }: Origin, { calls }: CallCounters): boolean {
+  #countCohort({ cohort }: SampleOrigin, { calls }: CallCounters): boolean {
     if (cohort === undefined) return false;
 
     const own = (this.#callsByCohort.get(cohort) ?? 0) + calls;
@@ -81,7 +81,7 @@ export class Collector {
     return isBusyCohort(own, [...this.#callsByCohort.values()]);
   }
 
-  #findSample(origin: Origin): Sample {
+  #findSample(origin: SampleOrigin): Sample {
     const { user, caller, operation, cohort } = origin;
     const key = `${user}\n${caller}\n${operation}\n${cohort}`;
     const known = this.#samples.get(key);

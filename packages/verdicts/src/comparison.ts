@@ -1,7 +1,7 @@
 /** Compares like with like: one symptom in one group of calls. */
 import { countAllCalls, countCalls, type Sample } from './collector.ts';
 import { addSides, type CallCounters, countFailures, type Side, type Sides, sum } from './counters.ts';
-import type { Table } from './statistics.ts';
+import type { ContingencyTable } from './statistics.ts';
 import { listAnswers, listFaults, type Symptom } from './symptoms.ts';
 import { type Cohorts, discountVisitors } from './visitors.ts';
 
@@ -22,11 +22,11 @@ export type Comparison = Group & {
   /** The calls of both sides together, in all steps. */
   readonly calls: number;
   /** The counts, as far as the rules have let them stand. */
-  readonly table: Table;
+  readonly table: ContingencyTable;
   /** The counts as they were reported, and by cohort of visitors. */
   readonly counted: Sides<Cohorts>;
   /** The failures of all kinds among the same calls. */
-  readonly failures: Table;
+  readonly failures: ContingencyTable;
 };
 
 /** Compares the calls of each caller to each operation. To find what is spread thinly, it also compares each operation, and all calls. */
@@ -71,7 +71,10 @@ function compare(group: Group): Comparison[] {
 }
 
 /** Counts the failures of all kinds. A crawler that gets only errors does not make its side look out of order. */
-export function tabulateFailures(samples: readonly Sample[], sums: Sums = addUpCohorts(samples)): Table {
+export function tabulateFailures(
+  samples: readonly Sample[],
+  sums: Sums = addUpCohorts(samples),
+): ContingencyTable {
   return discountVisitors(countByCohort(sums, (calls) => ({ bad: countFailures(calls), all: calls.calls })));
 }
 

@@ -1,4 +1,4 @@
-export { Collector, countCalls, type Evidence, mergeEvidence, type Sample } from './collector.ts';
+export { countCalls, type Evidence, EvidenceCollector, mergeEvidence, type Sample } from './collector.ts';
 export { type Comparison, describeComparison } from './comparison.ts';
 export {
   addCounters,
@@ -15,4 +15,4 @@ export {
 export { type Period, summarizePast } from './past.ts';
 export { isControlBroken } from './rules.ts';
 export { MOST, MUCH, OVERLOAD, STANDARDS } from './thresholds.ts';
-export { evaluate, type Verdict } from './verdict.ts';
+export { type CallVerdict, evaluate } from './verdict.ts';

@@ -3,7 +3,7 @@ import type { Sides } from './counters.ts';
 
 /** The number of calls that show a symptom, and of all that could have. */
 export type Count = { readonly bad: number; readonly all: number };
-export type Table = Sides<Count>;
+export type ContingencyTable = Sides<Count>;
 
 /** A worse candidate is assumed to have one of these multiples of the control's odds of a bad call, each as likely as the others. */
 const ODDS_RATIOS = [3, 10, 100, 1000];
@@ -18,7 +18,7 @@ export const computeRate = ({ bad, all }: Count): number => bad / (all || 1);
  * Returns how much likelier a table is if the candidate is worse than if it is equal. Given the number of bad calls on both sides,
  * those of the candidate follow Fisher's noncentral hypergeometric distribution.
  */
-export function weighEvidence({ candidate, control }: Table): number {
+export function weighEvidence({ candidate, control }: ContingencyTable): number {
   const scale = (count: number): number =>
     Math.round(count * Math.min(1, BAD_MAX / (candidate.bad + control.bad)));
   const seen = scale(candidate.bad);
@@ -40,7 +40,7 @@ export function weighEvidence({ candidate, control }: Table): number {
 }
 
 /** Returns the largest part of the control's good calls that the candidate may spoil, by Newcombe's interval for a difference. */
-export function boundExcess({ candidate, control }: Table): number {
+export function boundExcess({ candidate, control }: ContingencyTable): number {
   const own = computeRate(candidate);
   const others = computeRate(control);
   const spread = Math.hypot(boundRate(candidate, Z) - own, others - boundRate(control, -Z));

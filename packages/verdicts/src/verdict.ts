@@ -19,7 +19,7 @@ export type Case = {
   readonly isLate: boolean;
 };
 
-export type Verdict = {
+export type CallVerdict = {
   /** What the candidate was compared with. */
   readonly control: Context['control'];
   /** The comparisons that prove the candidate worse. */
@@ -32,7 +32,7 @@ export type Verdict = {
   readonly uncleared: Comparison | undefined;
 };
 
-export function evaluate({ evidence, past = [], standard, load = 1, isLate }: Case): Verdict {
+export function evaluate({ evidence, past = [], standard, load = 1, isLate }: Case): CallVerdict {
   const { candidate: now, control: peers } = addSides(evidence.samples);
   const { control: before } = addSides(past);
   const hasPeers = before.calls === 0 || peers.calls >= FEW;

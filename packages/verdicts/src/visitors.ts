@@ -4,7 +4,7 @@
  */
 
 import type { Sides } from './counters.ts';
-import { type Count, computeRate, type Table } from './statistics.ts';
+import { type ContingencyTable, type Count, computeRate } from './statistics.ts';
 
 /** A cohort counts with at most this many times the calls of the median cohort. */
 const SIZE_MAX = 3;
@@ -22,7 +22,7 @@ function findSizeMax(sizes: number[]): number {
 export const isBusyCohort = (size: number, sizes: number[]): boolean => size > findSizeMax(sizes);
 
 /** Returns the table of independent calls that would tell as much as these calls do. */
-export function discountVisitors(sides: Sides<Cohorts>): Table {
+export function discountVisitors(sides: Sides<Cohorts>): ContingencyTable {
   const candidate = trim(sides.candidate);
   const control = trim(sides.control);
   const effect = Math.max(estimateDesignEffect(candidate), estimateDesignEffect(control));

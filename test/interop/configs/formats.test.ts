@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import {
-  ConfigMistake,
+  ConfigTextError,
   deliver,
   parseConfig,
   writeConfig,
@@ -67,7 +67,7 @@ test('Muster reads .properties as Java does', { skip: !java }, async () => {
 
   for (const [i, file] of files.entries()) {
     const json = await parseConfig('properties', `# may be empty\n${file}`).catch((error) => {
-      assert.ok(error instanceof ConfigMistake);
+      assert.ok(error instanceof ConfigTextError);
       return 'null';
     });
     assert.deepEqual(JSON.parse(json), expected[i], JSON.stringify(file));

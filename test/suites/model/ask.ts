@@ -1,8 +1,8 @@
 /** Operations of a history as calls of the store's own interface. */
 import { utf8, utf8Text } from '@muster/base';
 import type {
-  CallOptions,
   CoreApi,
+  EtcdCallOptions,
   KeyValue,
   RequestOp,
   ResponseOp,
@@ -18,7 +18,7 @@ export function plain({ compare = [], success, failure = [] }: Call): Action | u
 }
 
 /** One action without conditions is asked as such, everything else as a transaction. */
-export async function ask(api: CoreApi, call: Call, options?: CallOptions): Promise<Answer> {
+export async function ask(api: CoreApi, call: Call, options?: EtcdCallOptions): Promise<Answer> {
   const action = plain(call);
   if (!action) return txn(api, call, options);
   const key = utf8(action.key);
@@ -37,7 +37,7 @@ export async function ask(api: CoreApi, call: Call, options?: CallOptions): Prom
 async function txn(
   api: CoreApi,
   { compare = [], success, failure = [] }: Call,
-  options?: CallOptions,
+  options?: EtcdCallOptions,
 ): Promise<Answer> {
   const request = {
     compare: compare.map(compareOf),

@@ -7,6 +7,8 @@ import type {
   CoreApi,
   DeleteRangeRequest,
   DeleteRangeResult,
+  EtcdPutResult,
+  EtcdTxnResult,
   Event,
   HashKvResult,
   KeyValue,
@@ -15,7 +17,6 @@ import type {
   LeaseTimeToLiveResult,
   MemberInfo,
   PutRequest,
-  PutResult,
   RangeRequest,
   RangeResult,
   RequestOp,
@@ -23,7 +24,6 @@ import type {
   ResponseOp,
   StatusResult,
   TxnRequest,
-  TxnResult,
   WatchHandle,
   WatchRequest,
   WatchSink,
@@ -90,7 +90,7 @@ export class EtcdModel implements CoreApi {
     return this.#answer({ revision: this.#revision, ...rangeOf(state, request) });
   }
 
-  async put(request: PutRequest): Promise<WithHeader<PutResult>> {
+  async put(request: PutRequest): Promise<WithHeader<EtcdPutResult>> {
     checkPut(request);
     const op: RequestOp = { type: 'put', put: request };
     const response = this.#write([op]).responses[0];
@@ -103,9 +103,9 @@ export class EtcdModel implements CoreApi {
     return this.#answer((response as Extract<ResponseOp, { type: 'deleteRange' }>).deleteRange);
   }
 
-  async txn(request: TxnRequest): Promise<WithHeader<TxnResult>> {
+  async txn(request: TxnRequest): Promise<WithHeader<EtcdTxnResult>> {
     checkTxn(request, TXN_OPS_MAX);
-    return this.#answer(this.#write([{ type: 'txn', txn: request }]).txn as TxnResult);
+    return this.#answer(this.#write([{ type: 'txn', txn: request }]).txn as EtcdTxnResult);
   }
 
   async compact(request: CompactRequest): Promise<WithHeader<unknown>> {
@@ -242,7 +242,7 @@ export class EtcdModel implements CoreApi {
   }
 
   /** Runs operations as one revision, if they change anything. Throws before anything changes. */
-  #write(ops: readonly RequestOp[]): { responses: ResponseOp[]; txn: TxnResult | undefined } {
+  #write(ops: readonly RequestOp[]): { responses: ResponseOp[]; txn: EtcdTxnResult | undefined } {
     const size = ops.reduce((sum, op) => sum + sizeOf(op), 0);
     const readOnly = ops.every((op) => op.type === 'txn' && isReadOnly(op.txn));
     if (size > REQUEST_BYTES_MAX && !readOnly) throw new KvError('REQUEST_TOO_LARGE');
@@ -344,13 +344,13 @@ class WriteRun {
     });
   }
 
-  #txn(before: State, txn: TxnRequest): TxnResult {
+  #txn(before: State, txn: TxnRequest): EtcdTxnResult {
     const succeeded = txn.compare.every((compare) => holds(before, compare));
     const chosen = succeeded ? txn.success : txn.failure;
     return { succeeded, responses: this.ops(before, chosen), revision: this.#revision };
   }
 
-  #put(put: PutRequest): PutResult {
+  #put(put: PutRequest): EtcdPutResult {
     const id = keyText(put.key);
     const previous = this.state.get(id);
     const revision = this.#before + 1;

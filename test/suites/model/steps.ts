@@ -1,6 +1,6 @@
 import { compareBytes } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { CoreApi, TxnResult } from '@muster/kv';
+import type { CoreApi, EtcdTxnResult } from '@muster/kv';
 import type { Step } from './random-ops.ts';
 
 /** What a call came to, without what differs from one implementation to another by nature. */
@@ -60,7 +60,7 @@ export async function outcome(call: Promise<object>): Promise<Outcome> {
   try {
     const { header, ...rest } = (await call) as {
       header: { revision: number };
-      responses?: TxnResult['responses'];
+      responses?: EtcdTxnResult['responses'];
     };
     const responses = rest.responses && { responses: withoutInnerTxnRevisions(rest.responses) };
     return { value: { ...rest, ...responses, headerRevision: header.revision } };
@@ -71,7 +71,7 @@ export async function outcome(call: Promise<object>): Promise<Outcome> {
 }
 
 /** etcd's header inside a nested txn is empty, so its revision is nobody's business. */
-function withoutInnerTxnRevisions(responses: TxnResult['responses']): unknown[] {
+function withoutInnerTxnRevisions(responses: EtcdTxnResult['responses']): unknown[] {
   return responses.map((response) => {
     if (response.type !== 'txn') return response;
     const { revision: _, ...txn } = response.txn;

@@ -2,21 +2,21 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import type { Worker } from 'node:worker_threads';
-import { ConfigMistake } from '../../../packages/configs/src/values/syntax/mistake.ts';
-import { type Question, unwrap } from '../../../packages/configs/src/worker/messages.ts';
+import { ConfigTextError } from '../../../packages/configs/src/values/syntax/mistake.ts';
+import { type TaskRequest, unwrap } from '../../../packages/configs/src/worker/messages.ts';
 import { TaskThread, type ThreadLimits } from '../../../packages/configs/src/worker/task-thread.ts';
 
-const SMALL: Question = { task: 'parse', args: ['json', '{"rate":1}'] };
+const SMALL: TaskRequest = { task: 'parse', args: ['json', '{"rate":1}'] };
 /** Its differences take seconds and gigabytes. */
 const LAYER = JSON.stringify({ a: Array.from({ length: 100_000 }, () => ({})) });
-const HUGE: Question = { task: 'findOrigins', args: [Array(200).fill(LAYER), { isHidden: false }] };
+const HUGE: TaskRequest = { task: 'findOrigins', args: [Array(200).fill(LAYER), { isHidden: false }] };
 
 /** The thread keeps no process alive, so the test has to. */
 function openThread(t: TestContext, limits: Partial<ThreadLimits>) {
   const timer = setTimeout(() => assert.fail('the thread does not answer'), 120_000);
   t.after(() => clearTimeout(timer));
   const thread = new TaskThread({ cpuMs: 60_000, heapMib: 1024, idleMs: 0, ...limits });
-  return async (question: Question) => unwrap<{ json: string }>(await thread.ask(question));
+  return async (question: TaskRequest) => unwrap<{ json: string }>(await thread.ask(question));
 }
 
 for (const [limits, detail] of [
@@ -37,6 +37,6 @@ test('the thread starts with the first task, passes a mistake on with its line, 
   const [worker] = (await started) as [Worker];
   const ended = once(worker, 'exit');
 
-  await assert.rejects(failing, (error) => error instanceof ConfigMistake && error.line === 2);
+  await assert.rejects(failing, (error) => error instanceof ConfigTextError && error.line === 2);
   await ended;
 });

@@ -5,7 +5,7 @@ import { afterEach, test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
 import { Prng } from '@muster/base';
 import { WATCH_PROTOCOL } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import { type ClientOptions, WebSocket } from 'ws';
 import { etcdSocketToken } from '../../../packages/gateway/src/http/credentials.ts';
 import { OriginPolicy } from '../../../packages/gateway/src/http/origin-policy.ts';
@@ -139,9 +139,9 @@ test('the credential of a handshake: the cookie first, then the Bearer protocol,
   assert.deepEqual(of('chat'), '');
   assert.deepEqual(of(undefined, 'mytoken=1'), undefined);
 
-  let seen: CallOptions | undefined;
+  let seen: EtcdCallOptions | undefined;
   class Listening extends StoreApi {
-    override range(request: Parameters<StoreApi['range']>[0], options?: CallOptions) {
+    override range(request: Parameters<StoreApi['range']>[0], options?: EtcdCallOptions) {
       const { caller: _, ...said } = options ?? {};
       seen = said;
       return super.range(request);

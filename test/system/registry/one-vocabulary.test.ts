@@ -5,7 +5,7 @@ import { after, before, describe, type TestContext, test } from 'node:test';
 import type { Instance, InstanceList, Problem } from '@muster/contract';
 import { connect } from '@muster/sdk';
 import { connect as connectInPage } from '@muster/sdk/browser';
-import { type Field, formatVariable, INSTANCE_FILTERS, REGISTRATION_FIELDS } from '@muster/services';
+import { formatVariable, INSTANCE_FILTERS, type InstanceField, REGISTRATION_FIELDS } from '@muster/services';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
@@ -89,7 +89,7 @@ function toItems(value: unknown): string[] {
       );
 }
 
-const toFlags = (fields: Record<string, Field>, values: Values) =>
+const toFlags = (fields: Record<string, InstanceField>, values: Values) =>
   Object.entries(values).flatMap(([name, value]) =>
     toItems(value).map((item) => `--${fields[name]?.flag ?? name}=${item}`),
   );

@@ -6,7 +6,7 @@ import { PassThrough } from 'node:stream';
 import { after, before, test } from 'node:test';
 import { utf8, utf8Text } from '@muster/base';
 import { connectEtcd, type RemoteEtcd } from '@muster/etcd-client';
-import type { CallOptions, WatchResponse } from '@muster/kv';
+import type { EtcdCallOptions, WatchResponse } from '@muster/kv';
 import { connect } from '@muster/sdk';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
@@ -78,7 +78,7 @@ test('a user who connected before authentication was enabled does not fall back 
 });
 
 /** Opens a watch of the key `secret`. `next` resolves with its next response: the type, the values or the reason. */
-function watching({ api }: RemoteEtcd, options?: CallOptions) {
+function watching({ api }: RemoteEtcd, options?: EtcdCallOptions) {
   const responses = new PassThrough({ objectMode: true });
   const sink = (response: WatchResponse) => {
     if (response.type === 'events')

@@ -6,7 +6,7 @@ import { type IncomingHttpHeaders, request as requestHttp1 } from 'node:http';
 import { type ClientHttp2Session, connect } from 'node:http2';
 import { createServer, type Socket } from 'node:net';
 import { Prng } from '@muster/base';
-import { FrameReader } from '../../../packages/http2/src/frame-reader.ts';
+import { Http2FrameReader } from '../../../packages/http2/src/frame-reader.ts';
 import { HpackDecoder } from '../../../packages/http2/src/hpack.ts';
 import { Flag, FrameType, Http2Code, uint32s } from '../../../packages/http2/src/protocol.ts';
 import { http2Fields, http2Frame } from '../../support/http2-frames.ts';
@@ -92,7 +92,7 @@ async function sendResponse(
 
 /** Responds as soon as a request's headers have arrived, and heeds no window. A malformed frame of the proxy throws. */
 function serveDamaged(socket: Socket): void {
-  const reader = new FrameReader('server');
+  const reader = new Http2FrameReader('server');
   const hpack = new HpackDecoder();
   let sending = Promise.resolve();
   const inTurn = (send: () => Promise<void>) => (sending = sending.then(send));

@@ -5,7 +5,7 @@ import type { Prng } from '@muster/base';
 import { ByteWriter } from '@muster/base';
 import type { PeerMessage } from '@muster/member';
 import { encodePeerMessage } from '../../../packages/peer/src/codec.ts';
-import { buildFrame, FRAME, FrameReader } from '../../../packages/peer/src/frames.ts';
+import { buildFrame, FRAME, PeerFrameReader } from '../../../packages/peer/src/frames.ts';
 import { encodeHello } from '../../../packages/peer/src/handshake.ts';
 import { encodeSnapshotHead } from '../../../packages/peer/src/snapshot-receiver.ts';
 import { Station } from '../../../packages/peer/test/harness.ts';
@@ -144,7 +144,7 @@ class Link {
 
   constructor(socket: Socket) {
     this.socket = socket;
-    const reader = new FrameReader(FRAME_MAX);
+    const reader = new PeerFrameReader(FRAME_MAX);
     socket.on('error', () => {});
     socket.on('data', (chunk: Buffer) => {
       reader.push(chunk, ({ type, payload }) => {

@@ -8,9 +8,9 @@ import {
   batchMessages,
   buildFrame,
   FRAME,
-  type Frame,
-  FrameReader,
   MalformedFrame,
+  type PeerFrame,
+  PeerFrameReader,
 } from '../../../packages/peer/src/frames.ts';
 import { decodeHello, encodeHello, PROTOCOL_VERSION } from '../../../packages/peer/src/handshake.ts';
 import { KnownPeer } from './known-peer.ts';
@@ -114,7 +114,7 @@ const DECODERS = [
     decodePeerMessage(bytes);
   },
   function frames(bytes: Uint8Array) {
-    new FrameReader(FRAME_MAX).push(bytes, (frame) => {
+    new PeerFrameReader(FRAME_MAX).push(bytes, (frame) => {
       for (const decode of FRAME_DECODERS) {
         try {
           decode(frame);
@@ -130,7 +130,7 @@ const DECODERS = [
     while (reader.remaining > 0) reader.varint();
   },
 ];
-const FRAME_DECODERS: readonly ((frame: Frame) => void)[] = [
+const FRAME_DECODERS: readonly ((frame: PeerFrame) => void)[] = [
   (frame) => void decodeHello(frame),
   (frame) => {
     for (const message of batchMessages(frame)) decodePeerMessage(message);

@@ -1,6 +1,6 @@
 /** What a member had told others at a moment of its recording, and so must not have forgotten. */
 import { decodePeerMessage } from '../../../packages/peer/src/codec.ts';
-import { batchMessages, FRAME, FrameReader } from '../../../packages/peer/src/frames.ts';
+import { batchMessages, FRAME, PeerFrameReader } from '../../../packages/peer/src/frames.ts';
 import type { Sent } from './recording.ts';
 
 export type Claims = {
@@ -80,7 +80,7 @@ const FRAME_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Raft's messages to other members. */
 function peerStream(): (piece: Sent) => Claim[] {
-  const reader = new FrameReader(FRAME_BYTES_MAX);
+  const reader = new PeerFrameReader(FRAME_BYTES_MAX);
   return ({ position, bytes }) => {
     const claims: Claim[] = [];
     reader.push(bytes, (frame) => {

@@ -46,9 +46,9 @@ export const OWN_BUGS: readonly Bug[] = [
     edits: [
       {
         file: 'packages/disk/src/lmdb/commit.ts',
-        find: 'async function writeLayer(environment: Environment, layer: Layer, filter: KeyFilter): Promise<void> {\n',
+        find: '  filter: KeyFilter,\n): Promise<void> {\n',
         replace:
-          'async function writeLayer(environment: Environment, layer: Layer, filter: KeyFilter): Promise<void> {\n' +
+          '  filter: KeyFilter,\n): Promise<void> {\n' +
           '  await inTransaction(environment, () => putTag(environment, layer.tag as number));\n',
       },
     ],

@@ -11,7 +11,7 @@ import {
 } from '@muster/disk';
 import { type MemberInfo, StateMachine } from '@muster/kv';
 import { decodeRaftMeta, RAFT_META_KEY, type Wal, type WalContents } from '@muster/member';
-import type { Entry } from '@muster/raft';
+import type { LogEntry } from '@muster/raft';
 import { called } from '../../../packages/disk/src/fs/fs.ts';
 import { SnapshotParser } from '../../../packages/disk/src/snapshot/format.ts';
 import { applyAll, openRaftState } from '../../../packages/member/src/replication/recovery.ts';
@@ -128,9 +128,9 @@ export function memberInfo({ id, name, peerUrls }: Founder): MemberInfo {
   return { id: BigInt(`0x${id}`), name, peerUrls, clientUrls: [], isLearner: false };
 }
 
-type Entries = { entries(low: number, high: number, maxBytes: number): readonly Entry[] };
+type Entries = { entries(low: number, high: number, maxBytes: number): readonly LogEntry[] };
 
-function entriesOf(log: Entries, after: number, to: number): readonly Entry[] {
+function entriesOf(log: Entries, after: number, to: number): readonly LogEntry[] {
   return to > after ? log.entries(after + 1, to + 1, Number.POSITIVE_INFINITY) : [];
 }
 
@@ -151,7 +151,7 @@ function keysDigest(machine: StateMachine): string {
   return hash.digest('base64');
 }
 
-export function entryHash(entry: Entry): string {
+export function entryHash(entry: LogEntry): string {
   return createHash('sha1').update(entry.type).update(entry.data).digest('base64').slice(0, 12);
 }
 
@@ -180,7 +180,7 @@ async function checkedSnapshots(directory: DataDir, engine: LmdbEngine): Promise
 /** A life after the cut: writes on, and the next start finds what the first found, and that. */
 async function goOn(directory: DataDir, before: Recovered): Promise<void> {
   const term = Math.max(before.hardState.term, 1);
-  const entry: Entry = { index: before.lastIndex + 1, term, type: 'normal', data: new Uint8Array() };
+  const entry: LogEntry = { index: before.lastIndex + 1, term, type: 'normal', data: new Uint8Array() };
   const hasLog = before.entries.length > 0;
   await opened(directory, async ({ engine, wal }) => {
     await called((done) => engine.flush(done));

@@ -1,7 +1,7 @@
 /** What a member's state has to be at each index of its log: all its entries applied one by one, in memory. */
 import { StateMachine } from '@muster/kv';
 import { MemoryEngine } from '@muster/kv/testing';
-import type { Entry } from '@muster/raft';
+import type { LogEntry } from '@muster/raft';
 import {
   decodeEntry,
   FRAME_HEADER_BYTES,
@@ -19,8 +19,8 @@ export function isSegment({ names }: Pick<Recording, 'names'>, node: number): bo
 }
 
 /** Every entry that was written to the log, in order; those of an index that was written again replaced. */
-function writtenEntries(recording: Recording): readonly Entry[] {
-  const entries = new Map<number, Entry>();
+function writtenEntries(recording: Recording): readonly LogEntry[] {
+  const entries = new Map<number, LogEntry>();
   for (const op of recording.ops) {
     if (op.kind !== 'write' || op.offset < SEGMENT_HEADER_BYTES || !isSegment(recording, op.node)) continue;
     for (const entry of entriesOf(op.data)) entries.set(entry.index, entry);
@@ -28,7 +28,7 @@ function writtenEntries(recording: Recording): readonly Entry[] {
   return [...entries.values()].sort((a, b) => a.index - b.index);
 }
 
-function* entriesOf(write: Buffer): Generator<Entry> {
+function* entriesOf(write: Buffer): Generator<LogEntry> {
   for (let at = 0; at + FRAME_HEADER_BYTES <= write.length;) {
     const length = write.readUInt32LE(at);
     // Zeros: a torn tail is cut, or a file filled.

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Wal, WalError } from '@muster/member';
-import type { Entry } from '@muster/raft';
+import type { LogEntry } from '@muster/raft';
 import { WalShadow } from './wal-shadow.ts';
 
 const FULL = new WalError('the disk is full', { retryable: true });
 
-const entry = (index: number, term: number): Entry => ({
+const entry = (index: number, term: number): LogEntry => ({
   type: 'normal',
   index,
   term,
@@ -14,7 +14,7 @@ const entry = (index: number, term: number): Entry => ({
 });
 
 /** Appends each entry with the given outcome, and then restarts on a log whose entries have these terms. */
-function restart(appends: readonly (readonly [Entry, WalError?])[], terms: readonly number[]): void {
+function restart(appends: readonly (readonly [LogEntry, WalError?])[], terms: readonly number[]): void {
   const shadow = new WalShadow(1n);
   for (const [appended, error] of appends) {
     const wal: Wal = { append: (_batch, _sync, done) => done(error), release() {}, reset() {}, close() {} };

@@ -1,5 +1,5 @@
 import type { Wal, WalBatch, WalContents, WalError } from '@muster/member';
-import type { Entry, HardState } from '@muster/raft';
+import type { HardState, LogEntry } from '@muster/raft';
 import type { DiskView } from '../../../packages/raft/test/invariants.ts';
 import { Violation } from './violation.ts';
 
@@ -21,7 +21,7 @@ export class WalShadow implements DiskView {
    * The first entry of each batch that a full disk has refused since the last successful write. The disk may have kept
    * a part of the batch and refused to erase it too, so a restart can find it in place of the entries that it replaces.
    */
-  readonly #refused = new Set<Entry>();
+  readonly #refused = new Set<LogEntry>();
   #isLost = false;
 
   constructor(id: bigint) {

@@ -1,14 +1,14 @@
 import { readFile } from 'node:fs/promises';
 import type { ClientCredentials, RemoteEtcd } from '@muster/etcd-client';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import { callTimeoutMs, type Globals } from '../flags/globals.ts';
-import { badArgs, Exit, Failure } from '../process/failure.ts';
+import { badArgs, CommandFailure, Exit } from '../process/failure.ts';
 import type { Io } from '../process/io.ts';
 
 /** A connection to a cluster. */
 export type EtcdClient = Pick<RemoteEtcd, 'api' | 'concurrency' | 'rangeStream' | 'mayUse'> & {
   /** Returns options that limit a call to --command-timeout. Long calls pass only a signal instead. */
-  options(signal?: AbortSignal): CallOptions;
+  options(signal?: AbortSignal): EtcdCallOptions;
   close(): void | Promise<void>;
 };
 
@@ -31,7 +31,7 @@ export type FindLogin = (endpoints: readonly string[]) => Promise<ConnectSpec['c
 /** Builds the connection settings from the global flags. Prompts for a password if only a user is given. */
 export async function readConnectSpec(globals: Globals, io: Io, findLogin?: FindLogin): Promise<ConnectSpec> {
   if (globals['discovery-srv'] !== '' || globals['discovery-srv-name'] !== '') {
-    throw new Failure(
+    throw new CommandFailure(
       '--discovery-srv is not supported: name the cluster with --endpoints host:port,host:port',
       Exit.BAD_FEATURE,
     );

@@ -3,13 +3,13 @@ import { badArgs } from '../process/failure.ts';
 
 const FROM_HERE = Uint8Array.of(0);
 
-export type KeyRange = { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array };
+export type RequestRange = { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array };
 
 /** Builds a range from the arguments as etcdctl does. With --prefix or --from-key, an empty key means all keys. */
 export function parseKeyRange(
   args: readonly string[],
   flags: { readonly prefix: boolean; readonly 'from-key': boolean },
-): KeyRange {
+): RequestRange {
   if (flags.prefix && flags['from-key']) {
     throw badArgs('`--prefix` and `--from-key` cannot be set at the same time, choose one');
   }
@@ -24,7 +24,7 @@ export function parseKeyRange(
 }
 
 /** The empty prefix selects all keys. */
-export function prefixRange(prefix: string): Required<KeyRange> {
+export function prefixRange(prefix: string): Required<RequestRange> {
   const key = rawBytes(prefix);
   return { key: key.length === 0 ? FROM_HERE : key, rangeEnd: prefixEnd(key) };
 }

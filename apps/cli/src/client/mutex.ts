@@ -6,11 +6,11 @@
  */
 import { formatEpoch, KvError } from '@muster/contract';
 import type { KeyValue, RangeRequest, ResponseHeader, TxnRequest } from '@muster/kv';
-import { lastBefore, WaitQueue } from '@muster/kv/wait-queue';
-import { Failure } from '../process/failure.ts';
+import { LockQueues, lastBefore } from '@muster/kv/wait-queue';
+import { CommandFailure } from '../process/failure.ts';
 import { pause } from '../process/pause.ts';
 import type { EtcdClient } from './connect.ts';
-import { mayPass, openSession, persistently, type Session } from './session.ts';
+import { type HeldLease, mayPass, openSession, persistently } from './session.ts';
 import { watchMessages } from './watch-iterator.ts';
 
 /** The pause after a watch was canceled, or after a holder could not read its key. */
@@ -20,7 +20,7 @@ type LockRequest = { readonly name: Uint8Array; readonly value: Uint8Array; read
 /** The holder's key, and the header of the read that showed it to be first. */
 export type Won = { readonly kv: KeyValue; readonly header: ResponseHeader };
 /** A key, and the header of a response at which it existed. */
-export type Written = {
+type WrittenKey = {
   readonly kv: Pick<KeyValue, 'key' | 'createRevision'>;
   readonly header: ResponseHeader;
 };
@@ -30,12 +30,12 @@ export async function acquire(
   client: EtcdClient,
   { name, value, ttlSeconds }: LockRequest,
   signal: AbortSignal,
-): Promise<{ readonly session: Session; readonly won: Won }> {
+): Promise<{ readonly session: HeldLease; readonly won: Won }> {
   const session = await openSession(client, ttlSeconds, signal);
   const { lease, ended } = session;
   const txn = (request: TxnRequest) =>
     persistently(() => client.api.txn(request, client.options(ended)), ended);
-  const queue = new WaitQueue({ ...client.api, txn }, undefined);
+  const queue = new LockQueues({ ...client.api, txn }, undefined);
   try {
     const entry = await queue.enter({ name, value, lease }, {});
     const { key, createRevision, prefix } = entry;
@@ -50,15 +50,15 @@ export async function acquire(
   } catch (error) {
     if (KvError.from(error).code === 'SESSION_EXPIRED') session.lose();
     await session.close();
-    throw session.lost ? new Failure('session expired') : error;
+    throw session.lost ? new CommandFailure('session expired') : error;
   }
 }
 
 /** Loses the session when its key is gone, or when the read `ahead` finds one. In a queue, another holds from then on. */
 async function guard(
   client: EtcdClient,
-  session: Session,
-  { kv, header }: Written,
+  session: HeldLease,
+  { kv, header }: WrittenKey,
   ahead: RangeRequest,
 ): Promise<void> {
   const { released } = session;

@@ -4,7 +4,7 @@ import { parseEndpoint } from '@muster/etcd-client/endpoint';
 import { type ApiRequest, type ApiResponse, send } from '@muster/sdk/admin';
 import { type CoreClient, createCoreClient } from '@muster/sdk/core-client';
 import { callTimeoutMs, type Globals } from '../flags/globals.ts';
-import { badArgs, Exit, Failure } from '../process/failure.ts';
+import { badArgs, CommandFailure, Exit } from '../process/failure.ts';
 import type { Io } from '../process/io.ts';
 import { type ConnectSpec, loadTls, parseAddress } from './connect.ts';
 
@@ -14,7 +14,7 @@ const CHECK_ENDPOINTS =
   'Check --endpoints and the flags for TLS. This command speaks HTTP, so if a member has --listen-client-http-urls, name those URLs';
 
 /** A request has failed. `problem` is the server's answer, if a server has refused the request. */
-class RegistryFailure extends Failure {
+class RegistryFailure extends CommandFailure {
   readonly problem: ProblemLike | undefined;
 
   constructor(message: string, problem?: ProblemLike) {
@@ -47,7 +47,7 @@ export type RegistryClient = Pick<CoreClient, 'client' | 'restClient'> & {
   close(): Promise<void>;
 };
 
-/** `namespace` applies to all requests. Throws a `Failure` for a bad endpoint or a file that cannot be read. */
+/** `namespace` applies to all requests. Throws a `CommandFailure` for a bad endpoint or a file that cannot be read. */
 export async function connectRegistry(
   spec: ConnectSpec,
   call: { readonly globals: Globals; readonly io: Io; readonly signal: AbortSignal },

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KvError } from '@muster/contract';
-import type { CallOptions, TxnRequest, WatchSink } from '@muster/kv';
+import type { EtcdCallOptions, TxnRequest, WatchSink } from '@muster/kv';
 import { run } from '../run.ts';
 import { memoryIo } from '../testing/memory-io.ts';
 
@@ -54,7 +54,7 @@ test('a lock whose renewals go unanswered is given up when its lease ends, not l
     ...alone,
     leaseGrant: async () => ({ id: 1n, ttlSeconds: 0.9 }),
     leaseRevoke: async () => ({ header }),
-    async leaseKeepAlive(_: unknown, { timeoutMs = 0 }: CallOptions) {
+    async leaseKeepAlive(_: unknown, { timeoutMs = 0 }: EtcdCallOptions) {
       // The first renewal is sent at 0, and its answer is slow.
       const isFirst = nowMs === 0;
       nowMs += isFirst ? 300 : timeoutMs;
@@ -72,7 +72,7 @@ test('a lost lock is reported without a long wait for a cluster that does not an
     ...alone,
     leaseGrant: async () => ({ id: 1n, ttlSeconds: 0.03 }),
     leaseKeepAlive: async () => ({ header, id: 1n, ttlSeconds: 0 }),
-    async leaseRevoke(_: unknown, { timeoutMs = Infinity }: CallOptions) {
+    async leaseRevoke(_: unknown, { timeoutMs = Infinity }: EtcdCallOptions) {
       waitedMs = timeoutMs;
       throw new KvError('DEADLINE');
     },

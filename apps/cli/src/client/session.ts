@@ -1,11 +1,11 @@
 import { KvError } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
-import { Failure } from '../process/failure.ts';
+import { CommandFailure } from '../process/failure.ts';
 import { pause } from '../process/pause.ts';
 import type { EtcdClient } from './connect.ts';
 
 /** A lease that is kept alive while something is held under it. */
-export type Session = {
+export type HeldLease = {
   readonly lease: bigint;
   /** Aborts when the lease is gone or the command is stopped. */
   readonly ended: AbortSignal;
@@ -33,8 +33,8 @@ export async function openSession(
   client: EtcdClient,
   ttlSeconds: number,
   signal: AbortSignal,
-): Promise<Session> {
-  if (ttlSeconds <= 0) throw new Failure(`--ttl ${ttlSeconds}: expected at least one second`);
+): Promise<HeldLease> {
+  if (ttlSeconds <= 0) throw new CommandFailure(`--ttl ${ttlSeconds}: expected at least one second`);
   const { api } = client;
   const granted = await api.leaseGrant({ id: 0n, ttlSeconds }, client.options(signal));
   const stop = new AbortController();

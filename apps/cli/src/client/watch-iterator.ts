@@ -1,4 +1,4 @@
-import type { CallOptions, EtcdApi, WatchHandle, WatchRequest, WatchResponse } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions, WatchHandle, WatchRequest, WatchResponse } from '@muster/kv';
 
 /** The most messages buffered for a slow consumer before the watch is paused. */
 const QUEUE_MAX = 64;
@@ -8,7 +8,7 @@ export async function* watchMessages(
   api: EtcdApi,
   request: WatchRequest,
   signal: AbortSignal,
-  options: CallOptions = {},
+  options: EtcdCallOptions = {},
   started?: (handle: WatchHandle) => void,
 ): AsyncGenerator<WatchResponse> {
   const queue: WatchResponse[] = [];

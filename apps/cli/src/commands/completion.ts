@@ -1,10 +1,10 @@
 import type { Flag, Flags } from '../flags/flag.ts';
 import { GLOBAL_FLAGS } from '../flags/globals.ts';
-import type { Group, Verb } from '../parser/command.ts';
+import type { Verb, VerbGroup } from '../parser/command.ts';
 import { isGroup } from '../parser/tree.ts';
 
 /** Returns the script with which a shell completes the commands of `root`. With `describe`, it shows their summaries. */
-export function formatCompletion(shell: 'bash' | 'fish' | 'zsh', root: Group, describe: boolean): string {
+export function formatCompletion(shell: 'bash' | 'fish' | 'zsh', root: VerbGroup, describe: boolean): string {
   return { bash, fish, zsh }[shell](root.name, listNodes(root), describe);
 }
 
@@ -15,8 +15,8 @@ type Node = {
   readonly flags: Flags;
 };
 
-function listNodes(root: Group): Node[] {
-  const walk = (command: Verb | Group, path: readonly string[]): Node[] =>
+function listNodes(root: VerbGroup): Node[] {
+  const walk = (command: Verb | VerbGroup, path: readonly string[]): Node[] =>
     isGroup(command)
       ? [
           {

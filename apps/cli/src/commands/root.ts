@@ -1,6 +1,6 @@
 import { bool } from '../flags/flag.ts';
 import { FORMATS } from '../flags/globals.ts';
-import { type Group, type Verb, verb } from '../parser/command.ts';
+import { type Verb, type VerbGroup, verb } from '../parser/command.ts';
 import { groupCommands } from '../parser/tree.ts';
 import { ACCESS } from './access/definitions.ts';
 import { AUTH_VERBS } from './auth/auth.ts';
@@ -19,7 +19,7 @@ import { MAKE_MIRROR } from './mirror/definitions.ts';
 import { EVENTS, LANE, ROLLOUT, SERVICE } from './service/definitions.ts';
 import { SNAPSHOT_VERBS } from './snapshot/snapshot.ts';
 
-const COMPLETION: Group = {
+const COMPLETION: VerbGroup = {
   name: 'completion',
   summary: 'Generate the autocompletion script for the specified shell',
   children: (['bash', 'fish', 'zsh'] as const).map((shell) =>
@@ -44,7 +44,7 @@ const VERSION = verb({
   run: async (call) => (await import('./version.ts')).version(call),
 });
 
-const COMMANDS = groupCommands<Verb | Group>({
+const COMMANDS = groupCommands<Verb | VerbGroup>({
   Services: [SERVICE, EVENTS, ROLLOUT, LANE, CONFIG],
   'Keys, leases and locks': [
     ...KV_COMMANDS,
@@ -72,7 +72,7 @@ const COMMANDS = groupCommands<Verb | Group>({
 });
 
 /** Returns everything that `musterd ctl` can do, under the name that it was called by. */
-export function rootCommand(name: string): Group {
+export function rootCommand(name: string): VerbGroup {
   return {
     name,
     summary: 'Command line client for Muster and etcd',

@@ -1,10 +1,10 @@
 import { goDurationMs } from '@muster/base';
 
 /** Go's durations: as flags read them and as results print them. */
-export type Duration = { readonly text: string; readonly ms: number };
+export type GoDuration = { readonly text: string; readonly ms: number };
 
 /** Parses `1h2m3.5s`, `100ms` or `0`. Returns `undefined` for anything that is not a duration. */
-export function parseDuration(text: string): Duration | undefined {
+export function parseDuration(text: string): GoDuration | undefined {
   const ms = goDurationMs(text);
   return ms === undefined ? undefined : { text, ms };
 }

@@ -1,5 +1,5 @@
 import { BadValue, parseBoolean, parseNames } from '@muster/daemon/flag-values';
-import { type Duration, parseDuration } from './duration.ts';
+import { type GoDuration, parseDuration } from './duration.ts';
 import { parseDecimal } from './numbers.ts';
 
 /** A flag's definition. `fallback` is its default value. */
@@ -61,7 +61,7 @@ export function int(help: string, fallback = 0): Flag<number> {
   };
 }
 
-export function duration(help: string, fallback: string): Flag<Duration> {
+export function duration(help: string, fallback: string): Flag<GoDuration> {
   const parse = (text: string) => {
     const value = parseDuration(text);
     if (value === undefined) throw new BadValue(`time: invalid duration ${JSON.stringify(text)}`);

@@ -1,8 +1,8 @@
 import { hostname, userInfo } from 'node:os';
 import { orElse } from '@muster/base';
 import { BadValue } from '@muster/daemon/flag-values';
-import { Failure } from '../process/failure.ts';
-import type { Duration } from './duration.ts';
+import { CommandFailure } from '../process/failure.ts';
+import type { GoDuration } from './duration.ts';
 import { bool, duration, type FlagValues, filePath, groupFlags, string, strings } from './flag.ts';
 
 export const FORMATS = ['simple', 'fields', 'json', 'protobuf', 'table'] as const;
@@ -83,7 +83,7 @@ export function withEnvironment(
       const text = env[variable];
       if (text === undefined || text === '') continue;
       if (given.has(name)) {
-        throw new Failure(
+        throw new CommandFailure(
           `conflicting environment variable "${variable}" is shadowed by corresponding command-line flag ` +
             '(either unset environment variable or disable flag)',
         );
@@ -93,7 +93,7 @@ export function withEnvironment(
       } catch (error) {
         if (!(error instanceof BadValue)) throw error;
         const shown = SECRETS.has(name) ? '' : ` ${JSON.stringify(text)}`;
-        throw new Failure(`invalid value${shown} for ${variable}: ${error.message}`);
+        throw new CommandFailure(`invalid value${shown} for ${variable}: ${error.message}`);
       }
     }
   }
@@ -106,7 +106,7 @@ export function withEnvironment(
 }
 
 /** How long one short call may take, in milliseconds; at least 1. */
-export function callTimeoutMs(timeout: Duration): number {
+export function callTimeoutMs(timeout: GoDuration): number {
   return Math.max(1, Math.round(timeout.ms));
 }
 

@@ -1,11 +1,11 @@
 import { formatHelp, type HelpRow } from '@muster/daemon/help';
 import type { Flag, Flags } from '../flags/flag.ts';
-import { type Definition, formatUsage, type Group, isGroup } from './tree.ts';
+import { type CommandGroup, type Definition, formatUsage, isGroup } from './tree.ts';
 
 /** Returns the help of a command. `call` is the words by which it is called, such as `musterd ctl lease grant`. */
 export function describeCommand(
   call: string,
-  command: Definition | Group<Definition>,
+  command: Definition | CommandGroup<Definition>,
   globals: Flags = {},
 ): string {
   const { summary, description, examples } = command;
@@ -19,7 +19,7 @@ export function describeCommand(
 }
 
 /** Lists a group's commands. A group inside it is shown as its own commands. */
-function listCommands(command: Definition | Group<Definition>): HelpRow[] {
+function listCommands(command: Definition | CommandGroup<Definition>): HelpRow[] {
   if (!isGroup(command)) return [];
   return command.children.flatMap((child) => {
     const { name, summary, section = 'Commands' } = child;

@@ -53,13 +53,13 @@ test('any beginning of a command will do that no other has', () => {
   assert.deepEqual(parse('lock', 'l').path, ['lock']);
   assert.throws(
     () => parse('de', 'k'),
-    /^Failure: ambiguous command "de" for "musterctl": it matches defrag, del$/,
+    /^CommandFailure: ambiguous command "de" for "musterctl": it matches defrag, del$/,
   );
   assert.throws(() => parse(''), /unknown command ""/);
 });
 
 test('what is wrong is named, with the nearest right one', () => {
-  assert.throws(() => parse('frobnicate'), /^Failure: unknown command "frobnicate" for "musterctl"/);
+  assert.throws(() => parse('frobnicate'), /^CommandFailure: unknown command "frobnicate" for "musterctl"/);
   assert.throws(() => parse('lease', 'grand'), /unknown command "grand" for "musterctl lease"[\s\S]*\tgrant/);
   assert.throws(() => parse('get', '--prefxi'), /unknown flag: --prefxi, did you mean --prefix\?/);
   assert.throws(() => parse('get', '-z'), /unknown shorthand flag: 'z' in -z/);

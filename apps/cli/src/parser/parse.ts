@@ -1,13 +1,13 @@
 import { nearest } from '@muster/base';
 import { BadValue } from '@muster/daemon/flag-values';
 import { bool, type Flag, type Flags } from '../flags/flag.ts';
-import { Exit, Failure } from '../process/failure.ts';
-import { type Definition, formatUsage, type Group, isGroup } from './tree.ts';
+import { CommandFailure, Exit } from '../process/failure.ts';
+import { type CommandGroup, type Definition, formatUsage, isGroup } from './tree.ts';
 
 type Parsed<Leaf extends Definition> = {
   /** Names from below the root to the command. */
   readonly path: readonly string[];
-  readonly command: Leaf | Group<Leaf>;
+  readonly command: Leaf | CommandGroup<Leaf>;
   readonly args: readonly string[];
   readonly dashAt: number | undefined;
   /** Every flag of the verb and every global one, defaults filled in. */
@@ -24,7 +24,7 @@ const HELP: Flags = { help: bool('print this', false, { short: 'h' }) };
  * `-wx` and `-w x`, joined letters, a bare boolean is true and takes its value only after `=`, `--` ends the flags.
  */
 export function parseLine<Leaf extends Definition>(
-  root: Leaf | Group<Leaf>,
+  root: Leaf | CommandGroup<Leaf>,
   globals: Flags,
   argv: readonly string[],
 ): Parsed<Leaf> {
@@ -40,15 +40,15 @@ export function describeUnknownCommand(where: string, word: string, meant: strin
 class LineParser<Leaf extends Definition> {
   readonly #globals: Flags;
   readonly #argv: readonly string[];
-  readonly #root: Leaf | Group<Leaf>;
+  readonly #root: Leaf | CommandGroup<Leaf>;
   readonly #texts = new Map<string, unknown>();
   readonly #path: string[] = [];
   readonly #args: string[] = [];
-  #command: Leaf | Group<Leaf>;
+  #command: Leaf | CommandGroup<Leaf>;
   #at = 0;
   #dashAt: number | undefined;
 
-  constructor(root: Leaf | Group<Leaf>, globals: Flags, argv: readonly string[]) {
+  constructor(root: Leaf | CommandGroup<Leaf>, globals: Flags, argv: readonly string[]) {
     this.#root = root;
     this.#command = root;
     this.#globals = globals;
@@ -91,7 +91,7 @@ class LineParser<Leaf extends Definition> {
 
     const mistake = args.length < least ? 'an argument is missing' : `unexpected argument ${args[most]}`;
     const call = [this.#root.name, ...this.#path].join(' ');
-    throw new Failure(`${mistake}\nUsage: ${formatUsage(call, this.#command)}`);
+    throw new CommandFailure(`${mistake}\nUsage: ${formatUsage(call, this.#command)}`);
   }
 
   #word(word: string): void {
@@ -109,7 +109,7 @@ class LineParser<Leaf extends Definition> {
   }
 
   /** Finds a subcommand by its name or by a unique prefix. */
-  #child(word: string, children: Group<Leaf>['children']): Leaf | Group<Leaf> {
+  #child(word: string, children: CommandGroup<Leaf>['children']): Leaf | CommandGroup<Leaf> {
     const named = children.find(({ name }) => name === word);
     if (named) return named;
     const mayBePrefix = word !== '' && isGroup(this.#root) && this.#root.allowsPrefixes;
@@ -119,8 +119,8 @@ class LineParser<Leaf extends Definition> {
     const where = [this.#root.name, ...this.#path].join(' ');
     const names = (first ? begun : children).map(({ name }) => name).sort();
     if (first)
-      throw new Failure(`ambiguous command "${word}" for "${where}": it matches ${names.join(', ')}`);
-    throw new Failure(describeUnknownCommand(where, word, nearest(word, names)));
+      throw new CommandFailure(`ambiguous command "${word}" for "${where}": it matches ${names.join(', ')}`);
+    throw new CommandFailure(describeUnknownCommand(where, word, nearest(word, names)));
   }
 
   #long(body: string): void {
@@ -176,8 +176,8 @@ class LineParser<Leaf extends Definition> {
     return Object.entries({ ...HELP, ...this.#globals, ...this.#command.flags });
   }
 
-  #refused(message: string): Failure {
+  #refused(message: string): CommandFailure {
     const where = [this.#root.name, ...this.#path].join(' ');
-    return new Failure(`${message}\nRun '${where} --help' for usage.`, Exit.ERROR);
+    return new CommandFailure(`${message}\nRun '${where} --help' for usage.`, Exit.ERROR);
   }
 }

@@ -32,19 +32,21 @@ export type Invocation<F extends Flags = Flags> = {
 };
 
 /** A command of `musterd` or of `ctl`. The program adds its `Context` to the invocation, and gets the `Result`. */
-export type Command<F extends Flags = Flags, Context = unknown, Result = unknown> = Definition<F> & {
+export type CliCommand<F extends Flags = Flags, Context = unknown, Result = unknown> = Definition<F> & {
   /** A `FieldError` that it throws counts as a mistake on the command line. */
   run(invocation: Invocation<F> & Context): Result;
 };
 
 /** Commands under one name. */
-export type Group<Leaf extends Definition> = Definition & {
-  readonly children: readonly (Leaf | Group<Leaf>)[];
+export type CommandGroup<Leaf extends Definition> = Definition & {
+  readonly children: readonly (Leaf | CommandGroup<Leaf>)[];
   /** At the root, this lets a unique prefix stand for the name of any command, as in etcdctl. */
   readonly allowsPrefixes?: boolean;
 };
 
-export function isGroup<Leaf extends Definition>(command: Leaf | Group<Leaf>): command is Group<Leaf> {
+export function isGroup<Leaf extends Definition>(
+  command: Leaf | CommandGroup<Leaf>,
+): command is CommandGroup<Leaf> {
   return 'children' in command;
 }
 
@@ -55,7 +57,7 @@ export function groupCommands<C extends Definition>(sections: Readonly<Record<st
   );
 }
 
-export function formatUsage(call: string, command: Definition | Group<Definition>): string {
+export function formatUsage(call: string, command: Definition | CommandGroup<Definition>): string {
   const { usage = isGroup(command) ? 'COMMAND' : '' } = command;
   return [call, usage, usage.includes('[FLAGS]') ? '' : '[FLAGS]'].filter(Boolean).join(' ');
 }

@@ -2,11 +2,11 @@ import { idText } from '@muster/base';
 import type { Alarm, HashKvResult, MemberInfo, StatusResult, WithHeader } from '@muster/kv';
 import { type GoValue, goQuote, humanBytes, omitEmpty } from './go-text.ts';
 import { headerFields, headerJson, responseMessage } from './header.ts';
-import { rowText, type TableView, type View } from './printer.ts';
+import { type PrintView, rowText, type TableView } from './printer.ts';
 
-export type Members = WithHeader<{ readonly members: readonly MemberInfo[] }>;
+export type MemberListResult = WithHeader<{ readonly members: readonly MemberInfo[] }>;
 
-export function memberListView(result: Members): View {
+export function memberListView(result: MemberListResult): PrintView {
   const table = memberTable(result.members);
   return {
     ...membersView(table.rows.map(rowText).join(''), 'MemberListResponse', result),
@@ -18,9 +18,9 @@ export function memberListView(result: Members): View {
 export function membersView(
   text: string,
   name: string,
-  { header, members }: Members,
+  { header, members }: MemberListResult,
   added?: MemberInfo,
-): View {
+): PrintView {
   return {
     simple: () => [text],
     fields: () => [headerFields(header), ...members.map(memberFieldLines)],
@@ -32,7 +32,10 @@ export function membersView(
   };
 }
 
-export function memberAddView(result: Members & { readonly member: MemberInfo }, name: string): View {
+export function memberAddView(
+  result: MemberListResult & { readonly member: MemberInfo },
+  name: string,
+): PrintView {
   const { header, member, members } = result;
   const peers = members.flatMap((peer) =>
     peer.peerUrls.map((url) => `${peer.id === member.id ? name : peer.name}=${url}`),
@@ -82,7 +85,7 @@ function memberFields(member: MemberInfo): GoValue {
 
 export type EndpointStatus = { readonly endpoint: string; readonly status: WithHeader<StatusResult> };
 
-export function statusView(list: readonly EndpointStatus[]): View {
+export function statusView(list: readonly EndpointStatus[]): PrintView {
   const table: TableView = {
     head: [
       'ENDPOINT',
@@ -171,7 +174,7 @@ function statusFields(status: WithHeader<StatusResult>): GoValue {
 
 export type EndpointHash = { readonly endpoint: string; readonly hash: WithHeader<HashKvResult> };
 
-export function hashKvView(list: readonly EndpointHash[]): View {
+export function hashKvView(list: readonly EndpointHash[]): PrintView {
   const rows = list.map(({ endpoint, hash }) => [endpoint, String(hash.hash), String(hash.hashRevision)]);
   return {
     simple: () => rows.map(rowText),
@@ -204,7 +207,7 @@ export type EndpointHealth = {
 };
 
 /** The simple format is empty here, because the command writes it to standard error. */
-export function healthView(list: readonly EndpointHealth[]): View {
+export function healthView(list: readonly EndpointHealth[]): PrintView {
   return {
     simple: () => [],
     fields: () =>
@@ -223,7 +226,7 @@ export function healthView(list: readonly EndpointHealth[]): View {
 
 const ALARM_NUMBERS = { none: 0, nospace: 1, corrupt: 2 } as const;
 
-export function alarmView(result: WithHeader<{ readonly alarms: readonly Alarm[] }>): View {
+export function alarmView(result: WithHeader<{ readonly alarms: readonly Alarm[] }>): PrintView {
   const { header, alarms } = result;
   return {
     simple: () =>

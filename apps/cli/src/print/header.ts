@@ -1,6 +1,6 @@
 import type { ResponseHeader, WithHeader } from '@muster/kv';
 import { type GoValue, omitEmpty } from './go-text.ts';
-import type { MessageView, View } from './printer.ts';
+import type { MessageView, PrintView } from './printer.ts';
 
 export function headerFields(header: ResponseHeader): string {
   return (
@@ -35,7 +35,7 @@ export function responseMessage(
 }
 
 /** The result of a call whose response has only a header. */
-export function doneView(text: string, name: string, { header }: WithHeader<unknown>): View {
+export function doneView(text: string, name: string, { header }: WithHeader<unknown>): PrintView {
   return {
     simple: () => [text],
     fields: () => [headerFields(header)],

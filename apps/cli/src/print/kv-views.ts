@@ -1,26 +1,26 @@
 import { ERRORS } from '@muster/contract';
 import type {
   DeleteRangeResult,
+  EtcdPutResult,
+  EtcdTxnResult,
   Event,
   KeyValue,
-  PutResult,
   RangeResult,
   ResponseHeader,
   ResponseOp,
-  TxnResult,
   WatchResponse,
   WithHeader,
 } from '@muster/kv';
 import { type GoValue, goQuote, hexEscaped, omitEmpty } from './go-text.ts';
 import { headerFields, headerJson, responseMessage } from './header.ts';
-import type { MessageView, SimpleStyle, Text, View } from './printer.ts';
+import type { MessageView, OutputParts, PrintView, SimpleStyle } from './printer.ts';
 
 type GetStyle = { readonly valueOnly: boolean; readonly countOnly: boolean };
 
 /** The result of a call that can also be an operation of a transaction. */
-type OperationView = Required<Pick<View, 'simple' | 'fields' | 'message'>>;
+type OperationView = Required<Pick<PrintView, 'simple' | 'fields' | 'message'>>;
 
-export function putView({ header, prevKv }: WithHeader<PutResult>): OperationView {
+export function putView({ header, prevKv }: WithHeader<EtcdPutResult>): OperationView {
   return {
     simple: (style) => ['OK\n', ...(prevKv ? pairLines(prevKv, style) : [])],
     fields: () => [headerFields(header), ...(prevKv ? [kvFields('Prev', prevKv)] : [])],
@@ -57,7 +57,7 @@ export function deleteView({ header, deleted, prevKvs }: WithHeader<DeleteRangeR
   };
 }
 
-export function txnView({ header, succeeded, responses }: WithHeader<TxnResult>): OperationView {
+export function txnView({ header, succeeded, responses }: WithHeader<EtcdTxnResult>): OperationView {
   const operations = responses.map(operationView);
   // Go prints a oneof as a field with its name, which contains a field named after the chosen case.
   const toOneof = ({ name, fields }: MessageView) => ({
@@ -93,7 +93,7 @@ function withHeader<T extends { readonly revision: number }>(result: T): WithHea
 }
 
 /** One watch response. Without events it is a progress notification. */
-export function watchView(header: ResponseHeader, events: readonly Event[]): View {
+export function watchView(header: ResponseHeader, events: readonly Event[]): PrintView {
   return {
     simple: (style) =>
       events.length === 0
@@ -119,7 +119,7 @@ export function canceledWatchText(response: Extract<WatchResponse, { type: 'canc
   return response.compactRevision > 0 ? ERRORS.COMPACTED.text : response.reason;
 }
 
-function pairLines(kv: KeyValue, style: SimpleStyle): Text {
+function pairLines(kv: KeyValue, style: SimpleStyle): OutputParts {
   return [shown(kv.key, style), '\n', shown(kv.value, style), '\n'];
 }
 

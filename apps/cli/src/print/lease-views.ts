@@ -2,9 +2,9 @@ import { idToHex } from '@muster/contract';
 import type { LeaseGrantResult, LeaseTimeToLiveResult, WithHeader } from '@muster/kv';
 import { goQuote } from './go-text.ts';
 import { headerFields, headerMembers, responseMessage } from './header.ts';
-import type { View } from './printer.ts';
+import type { PrintView } from './printer.ts';
 
-export function grantView(result: WithHeader<LeaseGrantResult>): View {
+export function grantView(result: WithHeader<LeaseGrantResult>): PrintView {
   const { header, id, ttlSeconds } = result;
   return {
     simple: () => [`lease ${idToHex(id)} granted with TTL(${ttlSeconds}s)\n`],
@@ -14,7 +14,7 @@ export function grantView(result: WithHeader<LeaseGrantResult>): View {
   };
 }
 
-export function keepAliveView(result: WithHeader<LeaseGrantResult>): View {
+export function keepAliveView(result: WithHeader<LeaseGrantResult>): PrintView {
   const { header, id, ttlSeconds } = result;
   return {
     simple: () => [`lease ${idToHex(id)} keepalived with TTL(${ttlSeconds})\n`],
@@ -24,7 +24,7 @@ export function keepAliveView(result: WithHeader<LeaseGrantResult>): View {
   };
 }
 
-export function timeToLiveView(result: WithHeader<LeaseTimeToLiveResult>, withKeys: boolean): View {
+export function timeToLiveView(result: WithHeader<LeaseTimeToLiveResult>, withKeys: boolean): PrintView {
   const { header, id, ttlSeconds, grantedTtlSeconds, keys } = result;
   return {
     simple() {
@@ -56,7 +56,7 @@ export function timeToLiveView(result: WithHeader<LeaseTimeToLiveResult>, withKe
   };
 }
 
-export function leasesView(result: WithHeader<{ readonly leases: readonly bigint[] }>): View {
+export function leasesView(result: WithHeader<{ readonly leases: readonly bigint[] }>): PrintView {
   const { header, leases } = result;
   return {
     simple: () => [`found ${leases.length} leases\n`, ...leases.map((id) => `${idToHex(id)}\n`)],

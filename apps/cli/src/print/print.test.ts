@@ -9,7 +9,7 @@ import { memberListView, statusView } from './cluster-views.ts';
 import { goJson, goQuote, humanBytes } from './go-text.ts';
 import { getView, txnView, watchView } from './kv-views.ts';
 import { grantView, timeToLiveView } from './lease-views.ts';
-import { printerFor, type View } from './printer.ts';
+import { type PrintView, printerFor } from './printer.ts';
 
 const header: ResponseHeader = { clusterId: 2n ** 64n - 1n, memberId: 7n, revision: 5, raftTerm: 2 };
 const kv: KeyValue = {
@@ -23,7 +23,7 @@ const kv: KeyValue = {
 const HEADER_JSON = '{"cluster_id":18446744073709551615,"member_id":7,"revision":5,"raft_term":2}';
 const HEADER_FIELDS = '"ClusterID" : 18446744073709551615\n"MemberID" : 7\n"Revision" : 5\n"RaftTerm" : 2\n';
 
-async function printed(format: Format, view: View, hex = false): Promise<string> {
+async function printed(format: Format, view: PrintView, hex = false): Promise<string> {
   const io = memoryIo();
   await printerFor(format, hex, io).print(view);
   return io.outText();
@@ -125,7 +125,7 @@ test('tables have heads in the middle and cells to the right', async () => {
 
 test('lists name their columns to people, and to programs where etcdctl has no such list', async () => {
   const rows = { simple: () => ['a, 1\n'], table: () => ({ head: ['NAME', 'COUNT'], rows: [['a', '1']] }) };
-  const shown = async (view: View, outIsTerminal: boolean) => {
+  const shown = async (view: PrintView, outIsTerminal: boolean) => {
     const io = { ...memoryIo(), outIsTerminal };
     await printerFor('simple', false, io).print(view);
     return io.outText();

@@ -1,11 +1,11 @@
 import { printable } from '@muster/base';
 import { FORMATS, type Format, type Globals } from '../flags/globals.ts';
-import { Exit, Failure } from '../process/failure.ts';
+import { CommandFailure, Exit } from '../process/failure.ts';
 import type { Io } from '../process/io.ts';
 import { type GoValue, goJson } from './go-text.ts';
 
 /** Pieces of output, written in order. */
-export type Text = readonly (string | Uint8Array)[];
+export type OutputParts = readonly (string | Uint8Array)[];
 
 export type TableView = { readonly head: readonly string[]; readonly rows: readonly (readonly string[])[] };
 
@@ -16,9 +16,9 @@ export const rowText = (cells: readonly string[]): string => `${cells.map(printa
 export type MessageView = { readonly name: string; readonly fields: { readonly [name: string]: GoValue } };
 
 /** One result in every format that it supports. Without `json`, the fields of `message` are printed. */
-export type View = {
-  simple(style: SimpleStyle): Text;
-  fields?(): Text;
+export type PrintView = {
+  simple(style: SimpleStyle): OutputParts;
+  fields?(): OutputParts;
   json?(): GoValue;
   message?(): MessageView;
   table?(): TableView;
@@ -27,21 +27,21 @@ export type View = {
 };
 
 /** A result of one of Muster's own commands that is a table in every format but JSON. */
-export function listView(head: TableView['head'], rows: TableView['rows'], json: () => GoValue): View {
+export function listView(head: TableView['head'], rows: TableView['rows'], json: () => GoValue): PrintView {
   return { named: true, simple: () => rows.map(rowText), json, table: () => ({ head, rows }) };
 }
 
 export type SimpleStyle = { readonly hex: boolean };
 
-export type Printer = { readonly format: Format; print(view: View): Promise<void> };
+export type Printer = { readonly format: Format; print(view: PrintView): Promise<void> };
 
 export function checkedFormat(globals: Globals, supported: readonly Format[]): Format {
   const format = globals['write-out'] as Format;
   if (!FORMATS.includes(format)) {
-    throw new Failure('unsupported output format', Exit.BAD_FEATURE);
+    throw new CommandFailure('unsupported output format', Exit.BAD_FEATURE);
   }
   if (!supported.includes(format)) {
-    throw new Failure(`${format} not supported as output format`, Exit.BAD_FEATURE);
+    throw new CommandFailure(`${format} not supported as output format`, Exit.BAD_FEATURE);
   }
   return format;
 }
@@ -59,7 +59,7 @@ export function printerFor(format: Format, hex: boolean, io: Io): Printer {
   };
 }
 
-async function rendered(view: View, format: Format, hex: boolean): Promise<Text> {
+async function rendered(view: PrintView, format: Format, hex: boolean): Promise<OutputParts> {
   if (format === 'simple') return view.simple({ hex });
   if (format === 'fields' && view.fields) return view.fields();
   if (format === 'json') {
@@ -75,14 +75,14 @@ async function rendered(view: View, format: Format, hex: boolean): Promise<Text>
     const { name, fields } = view.message();
     return [encodeMessage(name, fields)];
   }
-  throw new Failure(`${format} not supported as output format`, Exit.BAD_FEATURE);
+  throw new CommandFailure(`${format} not supported as output format`, Exit.BAD_FEATURE);
 }
 
-function write(io: Io, text: Text): void {
+function write(io: Io, text: OutputParts): void {
   if (text.length === 0) return;
   io.out(text.every((part) => typeof part === 'string') ? text.join('') : joined(text));
 }
 
-function joined(text: Text): Uint8Array {
+function joined(text: OutputParts): Uint8Array {
   return Buffer.concat(text.map((part) => (typeof part === 'string' ? Buffer.from(part) : part)));
 }

@@ -1,7 +1,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Failure } from './failure.ts';
+import { CommandFailure } from './failure.ts';
 import { aborted } from './pause.ts';
 import { ProcessTree, signalAll } from './process-tree.ts';
 import { WatchedProgram } from './watchdog.ts';
@@ -88,16 +88,18 @@ function hasTerminal(): boolean {
 }
 
 /** Resolves when the program has ended, with `undefined` if it succeeded. */
-function waitForFailure(child: ChildProcess): Promise<Failure | undefined> {
+function waitForFailure(child: ChildProcess): Promise<CommandFailure | undefined> {
   return new Promise((resolve) => {
     child.on('error', (error: NodeJS.ErrnoException) => {
       // A signal that could not be sent is reported here too, and the program runs on.
       if (child.pid !== undefined) return;
       const reason = error.code === 'ENOENT' ? 'executable file not found in $PATH' : error.message;
-      resolve(new Failure(`exec: ${JSON.stringify(child.spawnfile)}: ${reason}`));
+      resolve(new CommandFailure(`exec: ${JSON.stringify(child.spawnfile)}: ${reason}`));
     });
     child.once('exit', (code, signal) => {
-      resolve(code === 0 ? undefined : new Failure(signal ? `signal: ${signal}` : `exit status ${code}`));
+      resolve(
+        code === 0 ? undefined : new CommandFailure(signal ? `signal: ${signal}` : `exit status ${code}`),
+      );
     });
   });
 }

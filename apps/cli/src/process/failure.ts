@@ -15,8 +15,8 @@ export const Exit = {
 } as const;
 
 /** Ends a command with a message and an exit code. `ctl` prints `Error: <message>`, unless the message is empty. */
-export class Failure extends Error {
-  override readonly name = 'Failure';
+export class CommandFailure extends Error {
+  override readonly name = 'CommandFailure';
   readonly exitCode: number;
 
   constructor(message: string, exitCode: number = Exit.ERROR) {
@@ -26,21 +26,21 @@ export class Failure extends Error {
 }
 
 /** Wrong arguments: exit code 128. */
-export function badArgs(message: string): Failure {
-  return new Failure(message, Exit.BAD_ARGS);
+export function badArgs(message: string): CommandFailure {
+  return new CommandFailure(message, Exit.BAD_ARGS);
 }
 
 const PROBLEMS_SHOWN = 20;
 
 /** An invalid file or folder: exit code 3. */
-export function refuseFile(file: string, problems: readonly string[]): Failure {
+export function refuseFile(file: string, problems: readonly string[]): CommandFailure {
   const more = problems.length > PROBLEMS_SHOWN ? [`and ${problems.length - PROBLEMS_SHOWN} more`] : [];
   const lines = [
     `${file} is not valid, so nothing was written:`,
     ...problems.slice(0, PROBLEMS_SHOWN),
     ...more,
   ];
-  return new Failure(lines.join('\n  '), Exit.INVALID_INPUT);
+  return new CommandFailure(lines.join('\n  '), Exit.INVALID_INPUT);
 }
 
 const CODE_NAMES = listGrpcCodeNames();

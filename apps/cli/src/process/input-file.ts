@@ -2,7 +2,7 @@
 import { buffer } from 'node:stream/consumers';
 import { decodeText, EncodingError } from '@muster/contract';
 import { readTextFile } from '@muster/files';
-import { Exit, Failure } from './failure.ts';
+import { CommandFailure, Exit } from './failure.ts';
 import type { Io } from './io.ts';
 
 const STANDARD_INPUT = 'standard input';
@@ -15,26 +15,28 @@ export async function readInput(
   if (path !== '-') return { text: readInputFile(path), name: path };
 
   const bytes = await buffer(io.stdin).catch(({ message }) => {
-    throw new Failure(`cannot read ${STANDARD_INPUT}: ${message}`);
+    throw new CommandFailure(`cannot read ${STANDARD_INPUT}: ${message}`);
   });
   return { text: decodeInput(bytes), name: STANDARD_INPUT };
 }
 
-/** Throws a `Failure`. */
+/** Throws a `CommandFailure`. */
 export function readInputFile(path: string): string {
   try {
     return readTextFile(path);
   } catch (error) {
     const { message, cause } = error as Error;
-    throw cause instanceof EncodingError ? new Failure(message, Exit.INVALID_INPUT) : new Failure(message);
+    throw cause instanceof EncodingError
+      ? new CommandFailure(message, Exit.INVALID_INPUT)
+      : new CommandFailure(message);
   }
 }
 
-/** Decodes bytes of standard input. Throws a `Failure`. */
+/** Decodes bytes of standard input. Throws a `CommandFailure`. */
 export function decodeInput(bytes: Uint8Array): string {
   try {
     return decodeText(bytes, STANDARD_INPUT);
   } catch (error) {
-    throw new Failure((error as Error).message, Exit.INVALID_INPUT);
+    throw new CommandFailure((error as Error).message, Exit.INVALID_INPUT);
   }
 }

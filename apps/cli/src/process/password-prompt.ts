@@ -1,6 +1,6 @@
 import type { Readable } from 'node:stream';
-import { Collector } from '@muster/base';
-import { Failure } from './failure.ts';
+import { ByteCollector } from '@muster/base';
+import { CommandFailure } from './failure.ts';
 import { decodeInput } from './input-file.ts';
 import type { Io } from './io.ts';
 
@@ -25,7 +25,7 @@ export async function readPassword(prompt: string, io: Io): Promise<string> {
 
 /** Reads one line without its line ending, and leaves the rest of the input unread. */
 export async function firstLine({ stdin }: Io): Promise<string> {
-  const text = new Collector();
+  const text = new ByteCollector();
   for await (const part of stdin.iterator({ destroyOnReturn: false })) {
     const chunk = Buffer.from(part as Uint8Array);
     const end = chunk.indexOf('\n');
@@ -42,7 +42,7 @@ async function typed(terminal: NodeJS.ReadStream): Promise<string> {
   for await (const chunk of terminal.iterator({ destroyOnReturn: false })) {
     for (const letter of String(chunk)) {
       if (letter === '\r' || letter === '\n' || letter === '\x04') return text;
-      if (letter === '\x03') throw new Failure('interrupted', 130);
+      if (letter === '\x03') throw new CommandFailure('interrupted', 130);
       text = letter === '\x7f' || letter === '\b' ? text.slice(0, -1) : text + letter;
     }
   }

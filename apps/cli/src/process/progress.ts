@@ -1,7 +1,7 @@
 import type { Io } from './io.ts';
 
 /** A progress line on standard error. It is drawn only on a terminal. */
-export type Progress = {
+type ProgressLine = {
   /** At most ten times a second. */
   update(text: string): void;
   /** Wipes the line. */
@@ -10,7 +10,7 @@ export type Progress = {
 
 const REDRAW_MS = 100;
 
-export function progressLine(io: Io): Progress {
+export function progressLine(io: Io): ProgressLine {
   if (!io.errIsTerminal) return { update: () => undefined, done: () => undefined };
   let drawnAt = Number.NEGATIVE_INFINITY;
   let width = 0;

@@ -2,7 +2,7 @@ import { binaryString, fromBinaryString, prefixEnd, rawBytes, rawText } from '@m
 import { cut, rawParam } from './raw-names.ts';
 
 /** The keys from `start` up to, but without, `end`. Both have one character for each byte, so they compare as keys do. */
-export type KeyRange = { readonly start: string; readonly end: string };
+export type ByteRange = { readonly start: string; readonly end: string };
 
 /** It sorts after every key. */
 export const INFINITY = '\u0100';
@@ -10,16 +10,16 @@ export const INFINITY = '\u0100';
 export const toBound = (key: string): string => binaryString(rawBytes(key));
 export const keyOfBound = (bound: string): string => rawText(fromBinaryString(bound));
 
-export const keyRange = (key: string): KeyRange => ({ start: toBound(key), end: `${toBound(key)}\0` });
+export const keyRange = (key: string): ByteRange => ({ start: toBound(key), end: `${toBound(key)}\0` });
 
-export function prefixRange(prefix: string): KeyRange {
+export function prefixRange(prefix: string): ByteRange {
   const end = binaryString(prefixEnd(rawBytes(prefix)));
   return { start: toBound(prefix), end: end === '\0' ? INFINITY : end };
 }
 
 /** Returns the parts of `ranges` that lie in `outer`, in order, and joined where they touch. */
-export function within(ranges: readonly KeyRange[], outer: KeyRange): KeyRange[] {
-  const parts: KeyRange[] = [];
+export function within(ranges: readonly ByteRange[], outer: ByteRange): ByteRange[] {
+  const parts: ByteRange[] = [];
   for (const range of ranges.toSorted((a, b) => (a.start < b.start ? -1 : 1))) {
     const { start } = range.start > outer.start ? range : outer;
     const { end } = range.end < outer.end ? range : outer;
@@ -32,7 +32,7 @@ export function within(ranges: readonly KeyRange[], outer: KeyRange): KeyRange[]
 }
 
 /** The parameters of the API that select a range. */
-export function rangeParams({ start, end }: KeyRange): Record<string, string> {
+export function rangeParams({ start, end }: ByteRange): Record<string, string> {
   return {
     ...(start !== '' && rawParam('start', keyOfBound(start))),
     ...(end !== INFINITY && rawParam('end', keyOfBound(end))),

@@ -2,13 +2,13 @@
 import { ROOT } from '@muster/contract';
 import { signal } from '@preact/signals';
 import { getErrorStatus } from './errors.ts';
-import { INFINITY, type KeyRange, keyRange, prefixRange, within } from './key-ranges.ts';
+import { type ByteRange, INFINITY, keyRange, prefixRange, within } from './key-ranges.ts';
 import { forgetSession, json, loadUser, session } from './session.ts';
 import { readStored, store } from './tab-storage.ts';
 
 type Access = 'read' | 'write';
 
-export type Permission = KeyRange & { readonly access: readonly Access[] };
+type RangeAccess = ByteRange & { readonly access: readonly Access[] };
 
 type Role = {
   readonly perm?: readonly {
@@ -19,17 +19,17 @@ type Role = {
 };
 
 const ACCESS = { READ: ['read'], WRITE: ['write'], READWRITE: ['read', 'write'] } as const;
-const EVERYTHING: readonly Permission[] = [{ start: '', end: INFINITY, access: ACCESS.READWRITE }];
+const EVERYTHING: readonly RangeAccess[] = [{ start: '', end: INFINITY, access: ACCESS.READWRITE }];
 
 /** The value of `permissions` until the roles of a user have been read. */
-export const UNKNOWN: readonly Permission[] = [];
+export const UNKNOWN: readonly RangeAccess[] = [];
 
 /**
  * Sorted by `start`. Without a login everything is offered, and with one nothing is until the roles are known. They outlast a reload,
  * because only a majority of the members can tell them.
  */
 export const permissions = signal(
-  session.peek() ? (readStored<Permission[]>('permissions') ?? UNKNOWN) : EVERYTHING,
+  session.peek() ? (readStored<RangeAccess[]>('permissions') ?? UNKNOWN) : EVERYTHING,
 );
 
 let readFor = session.peek()?.name;
@@ -49,7 +49,7 @@ export async function loadPermissions(signal?: AbortSignal): Promise<void> {
   if (before === UNKNOWN || JSON.stringify(found) !== JSON.stringify(before)) permissions.value = found;
 }
 
-async function permissionsOfUser(name: string, signal?: AbortSignal): Promise<readonly Permission[]> {
+async function permissionsOfUser(name: string, signal?: AbortSignal): Promise<readonly RangeAccess[]> {
   const ask = <T>(path: string, body = {}) =>
     json<T>({ method: 'POST', path: `/v3/auth/${path}`, body }, signal);
   // etcd 3.4 lacks this call.
@@ -65,12 +65,12 @@ async function permissionsOfUser(name: string, signal?: AbortSignal): Promise<re
 }
 
 /** `/v3` can be closed to a browser that may use `/v1`, for example by a proxy. */
-function offerEverything(error: unknown): readonly Permission[] {
+function offerEverything(error: unknown): readonly RangeAccess[] {
   if ([400, 403, 404].includes(getErrorStatus(error) ?? 0)) return EVERYTHING;
   throw error;
 }
 
-function decodePermissions(roles: readonly Role[]): Permission[] {
+function decodePermissions(roles: readonly Role[]): RangeAccess[] {
   const all = roles
     .flatMap(({ perm = [] }) => perm)
     .map(({ permType = 'READ', key = '', range_end = '' }) => {
@@ -95,7 +95,7 @@ export const maySome = (access: Access, prefix: string): boolean =>
   permitted(access, prefixRange(prefix)).length > 0;
 
 /** Returns the parts of a range to which the user has this access. */
-export function permitted(access: Access, range: KeyRange): readonly KeyRange[] {
+export function permitted(access: Access, range: ByteRange): readonly ByteRange[] {
   return within(
     permissions.value.filter((permission) => permission.access.includes(access)),
     range,

@@ -5,7 +5,7 @@ import { isCleartext } from '@muster/contract';
 import { type ApiRequest, type ApiResponse, send } from '@muster/sdk/admin';
 import { connect } from '@muster/sdk/browser';
 import { browserClock } from '@muster/sdk/browser-clock';
-import type { Issuer, PendingSignIn, SignIn } from '@muster/sign-in';
+import type { PendingSignIn, SignIn, SignInIssuer } from '@muster/sign-in';
 import { computed, signal } from '@preact/signals';
 import { baseUrl, endpoint } from './endpoint.ts';
 import { getErrorMessage, getErrorStatus } from './errors.ts';
@@ -84,12 +84,12 @@ export async function logIn({ name, password }: LoginRequest): Promise<void> {
 }
 
 /** Lists the issuers at which people can sign in. */
-export async function listIssuers(): Promise<readonly Issuer[]> {
+export async function listIssuers(): Promise<readonly SignInIssuer[]> {
   return (await send<IssuerList>(anonymousClient.peek(), { path: '/v1/auth/issuers' })).body.issuers;
 }
 
 /** Leaves the page for the issuer, which sends the person back to the one address that it knows of this server. */
-export async function signInAt(issuer: Issuer): Promise<void> {
+export async function signInAt(issuer: SignInIssuer): Promise<void> {
   const server = await findPageServer();
   if (server !== undefined && server !== baseUrl) return location.assign(viewAt(server));
 

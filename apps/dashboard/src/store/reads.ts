@@ -2,8 +2,8 @@
 import type { KeyPage, TxnResultResource } from '@muster/contract';
 import { getErrorCode } from '../api/errors.ts';
 import {
+  type ByteRange,
   INFINITY,
-  type KeyRange,
   keyRange,
   prefixRange,
   rangeParams,
@@ -20,7 +20,7 @@ const WAIT_SECONDS = 25;
 const PACE_MS = 400;
 
 /** Returns what the user may read of a prefix. If that is nothing, it returns all of it, so that the server says why not. */
-export function readableRanges(prefix: string): readonly KeyRange[] {
+export function readableRanges(prefix: string): readonly ByteRange[] {
   const parts = permitted('read', prefixRange(prefix));
   return parts.length > 0 ? parts : [prefixRange(prefix)];
 }
@@ -47,7 +47,7 @@ type Listing = {
   readonly prefix: string;
   readonly delimiter: string;
   /** What may be read of the prefix. */
-  readonly ranges: readonly KeyRange[];
+  readonly ranges: readonly ByteRange[];
   /** The first key. */
   readonly start?: string | undefined;
   readonly limit: number;
@@ -92,14 +92,14 @@ export type Read<T> = { readonly found: T; readonly epoch: string; readonly curs
  * keys that it does not show. Several ranges are polled, because each long poll takes one of a browser's few connections.
  */
 export function useKeys<T>(
-  ranges: readonly KeyRange[],
+  ranges: readonly ByteRange[],
   load: (signal: AbortSignal) => Promise<T>,
   deps: readonly unknown[],
   restarts: readonly unknown[] = [],
 ): Resource<Read<T>> {
   const isOne = ranges.length === 1;
   // A listing with a delimiter costs least, since it does not count the keys.
-  const query = { ...rangeParams(ranges[0] as KeyRange), delimiter: '/', keysOnly: true, limit: 1 };
+  const query = { ...rangeParams(ranges[0] as ByteRange), delimiter: '/', keysOnly: true, limit: 1 };
   const next = async (signal: AbortSignal, previous: Read<T> | undefined): Promise<Read<T>> => {
     const wait = isOne && previous && { since: previous.cursor, wait: `${WAIT_SECONDS}s` };
     const request = { path: '/v1/kv', query: { ...query, ...wait } };

@@ -19,7 +19,7 @@ export const DECIMAL = Array.from({ length: 10 }, (_, power) =>
 export const FRACTIONS = [0.1, 0.2, 0.5, ...DECIMAL];
 
 /** `colour` selects one of the style sheet's colours. `absent` says why the newest value is missing. */
-export type Line = {
+export type ChartLine = {
   readonly name: string;
   readonly colour: number;
   readonly values: Values;
@@ -32,7 +32,7 @@ type ChartProps = {
   readonly about: string;
   /** In seconds since 1970. */
   readonly times: readonly number[];
-  readonly lines: readonly Line[];
+  readonly lines: readonly ChartLine[];
   /** Newest first. */
   readonly marks?: readonly Mark[];
   readonly format: (value: number) => string;

@@ -2,7 +2,7 @@
 import { hex, rawBytes, rawText } from '@muster/base';
 import { diffArrays } from 'diff';
 
-export type Draft = { readonly encoding: 'text' | 'hex'; readonly typed: string };
+export type TypedValue = { readonly encoding: 'text' | 'hex'; readonly typed: string };
 
 const LINE_END = /\r\n|\r|\n/g;
 /** Comparing two texts takes time with the square of the number of lines that differ. */
@@ -13,8 +13,8 @@ export const isText = (value: string): boolean => !/[\p{Cs}\p{Cc}]/u.test(value.
 
 export function createDraft(
   value: string,
-  encoding: Draft['encoding'] = isText(value) ? 'text' : 'hex',
-): Draft {
+  encoding: TypedValue['encoding'] = isText(value) ? 'text' : 'hex',
+): TypedValue {
   // A text area makes every line end a line feed.
   if (encoding === 'text') return { encoding, typed: value.replace(LINE_END, '\n') };
   const rows = hex(rawBytes(value)).match(/.{1,32}/g) ?? [];
@@ -22,7 +22,7 @@ export function createDraft(
 }
 
 /** Returns the value that replaces `original`, or a `SyntaxError` with a sentence for the user if the hex is invalid. */
-export function valueOfDraft({ encoding, typed }: Draft, original: string): string | Error {
+export function valueOfDraft({ encoding, typed }: TypedValue, original: string): string | Error {
   if (encoding === 'text') return withLineEnds(typed.toWellFormed(), original);
   const wrong = /[^\s\da-f]/iu.exec(typed);
   if (wrong) {

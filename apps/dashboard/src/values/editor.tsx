@@ -4,15 +4,15 @@ import type { ComponentChildren } from 'preact';
 import { useId, useMemo, useState } from 'preact/hooks';
 import { Notice } from '../ui/states.tsx';
 import { useUnsavedText } from '../ui/unsaved.ts';
-import { createDraft, type Draft, isText, valueOfDraft } from './draft.ts';
+import { createDraft, isText, type TypedValue, valueOfDraft } from './draft.ts';
 import { indentedJson } from './json-text.ts';
 import { Differences } from './value.tsx';
 
 type EditorProps = {
-  readonly draft: Draft;
+  readonly draft: TypedValue;
   /** The value that the draft was made from. */
   readonly original: string;
-  readonly onChange: (draft: Draft) => void;
+  readonly onChange: (draft: TypedValue) => void;
   readonly offersHex?: boolean;
 };
 

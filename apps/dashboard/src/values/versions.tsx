@@ -2,7 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { route, setQuery } from '../ui/location.ts';
 import { Differences, Value } from './value.tsx';
 
-export type Version = {
+export type ShownVersion = {
   /** It names the version in the URL. */
   readonly id: number;
   readonly title: string;
@@ -17,7 +17,7 @@ export type Version = {
 
 type Props = {
   /** Newest first. */
-  readonly versions: readonly Version[];
+  readonly versions: readonly ShownVersion[];
   readonly current: string | undefined;
   /** The parameter of the URL that has the `id` of the open version. */
   readonly param: string;
@@ -33,7 +33,7 @@ export function Versions({ versions, current, param }: Props) {
 }
 
 /** `content` is rendered only while its row is open. */
-type Row = Pick<Version, 'id' | 'title' | 'about'> & { readonly content: ComponentChildren };
+type Row = Pick<ShownVersion, 'id' | 'title' | 'about'> & { readonly content: ComponentChildren };
 
 export function VersionList({ rows, param }: { readonly rows: readonly Row[]; readonly param: string }) {
   const openId = Number(route.value.query.get(param) ?? rows[0]?.id);
@@ -56,7 +56,7 @@ export function VersionList({ rows, param }: { readonly rows: readonly Row[]; re
 }
 
 type OpenVersionProps = {
-  readonly version: Pick<Version, 'value' | 'before' | 'action'>;
+  readonly version: Pick<ShownVersion, 'value' | 'before' | 'action'>;
   readonly current: string | undefined;
 };
 

@@ -1,7 +1,8 @@
-import type { Environment, Say, ServiceSpec } from '@muster/supervisor';
+import type { Environment } from '@muster/base';
+import type { Say, ServiceSpec } from '@muster/supervisor';
 import { formatClientName, openRegistry } from '../client/registry-client.ts';
 import { LOGIN_VARIABLE } from '../definition/service.ts';
-import { type Access, Agent } from '../supervisor/agent.ts';
+import { type Access, SharedClient } from '../supervisor/agent.ts';
 
 /** Services share a client if these variables of theirs are equal. */
 const CLIENT_VARIABLE = new RegExp(
@@ -13,7 +14,7 @@ export class Agents {
   readonly #env: Environment;
   readonly #print: Say;
   readonly #origins: readonly string[];
-  readonly #agents = new Map<string, Promise<Agent>>();
+  readonly #agents = new Map<string, Promise<SharedClient>>();
 
   /** `env` is the environment that all programs inherit. The pages of `origins` may use the agents' proxies. */
   constructor(env: Environment, print: Say, origins: readonly string[]) {
@@ -22,8 +23,8 @@ export class Agents {
     this.#origins = origins;
   }
 
-  /** Returns the agent for what `env` names. Rejects with a `Failure` if that is wrong. */
-  find(env = this.#env, cacheFile?: string): Promise<Agent> {
+  /** Returns the agent for what `env` names. Rejects with a `CommandFailure` if that is wrong. */
+  find(env = this.#env, cacheFile?: string): Promise<SharedClient> {
     const own = Object.entries(env).filter(([name, value]) => value && CLIENT_VARIABLE.test(name));
     const key = JSON.stringify([cacheFile, own.sort()]);
     const agent = this.#agents.get(key) ?? this.#open(Object.fromEntries(own), cacheFile);
@@ -39,7 +40,7 @@ export class Agents {
 
   /** Resolves with false if a proxy has cut a connection. */
   async close(): Promise<boolean> {
-    const close = (opened: Promise<Agent>) => opened.then((agent) => agent.close()).catch(() => true);
+    const close = (opened: Promise<SharedClient>) => opened.then((agent) => agent.close()).catch(() => true);
     const results = await Promise.all([...this.#agents.values()].map(close));
     return results.every(Boolean);
   }
@@ -48,12 +49,12 @@ export class Agents {
     for (const opened of this.#agents.values()) opened.then((agent) => agent.hurry()).catch(() => {});
   }
 
-  async #open(own: Environment, cacheFile: string | undefined): Promise<Agent> {
+  async #open(own: Environment, cacheFile: string | undefined): Promise<SharedClient> {
     const inherited = Object.entries(this.#env).filter(([name]) => !CLIENT_VARIABLE.test(name));
     const logger = { info() {}, warn: (text: string) => this.#print(text) };
     const options = { clientName: formatClientName('musterd up'), logger, ...(cacheFile && { cacheFile }) };
     const registry = await openRegistry({}, options, { ...Object.fromEntries(inherited), ...own });
-    return new Agent(registry, (text) => this.#print(`musterd: ${text}`), {
+    return new SharedClient(registry, (text) => this.#print(`musterd: ${text}`), {
       isShared: true,
       origins: this.#origins,
     });

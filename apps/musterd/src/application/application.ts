@@ -1,16 +1,15 @@
 import { basename, dirname, join, resolve } from 'node:path';
-import { sleep } from '@muster/base';
-import { Failure } from '@muster/cli/command-line';
+import { type Environment, sleep } from '@muster/base';
+import { CommandFailure } from '@muster/cli/command-line';
 import { DEFAULT_NAMESPACE } from '@muster/contract';
 import { configs, send } from '@muster/sdk/admin';
 import { foregroundClock } from '@muster/sdk/node-clock';
 import {
   type ConfigSpec,
-  type ConfigValue,
   type ConfigValues,
   DEADLINES,
   describeCut,
-  type Environment,
+  type EntryValue,
   MainLoop,
   type RestartOptions,
   type ServiceSpec,
@@ -19,14 +18,14 @@ import {
 } from '@muster/supervisor';
 import { sortByDependencies } from '../definition/dependencies.ts';
 import { readApplication, readDependencyGraph } from '../definition/file.ts';
-import type { Source } from '../definition/service.ts';
+import type { ApplicationSource } from '../definition/service.ts';
 import { freePort } from '../process/ports.ts';
 import { createHost } from '../supervisor/host.ts';
 import { Agents } from './agents.ts';
-import type { Requester } from './control.ts';
+import type { ControlClient } from './control.ts';
 import type { Output } from './output.ts';
 import { findFolderOfLink, resolveLinks } from './release-link.ts';
-import { describeReplica, type Row } from './rows.ts';
+import { describeReplica, type ReplicaRow } from './rows.ts';
 
 /** What `musterd exec` needs to run a program as `up` would. */
 export type ServiceContext = {
@@ -66,7 +65,7 @@ export class Application {
   /** The port for `NAME.localhost`, once it is open. */
   proxyPort: number | undefined;
 
-  readonly #source: Source;
+  readonly #source: ApplicationSource;
   readonly #keys: readonly string[];
   readonly #output: Output;
   /** The keys of the services that run under `musterd exec`. */
@@ -74,7 +73,12 @@ export class Application {
   readonly #stopped = Promise.withResolvers<void>();
 
   /** `keys` are the only services of the file that this application may run. An empty list allows all. `origins` may use its proxy. */
-  constructor(source: Source, keys: readonly string[], output: Output, origins: readonly string[] = []) {
+  constructor(
+    source: ApplicationSource,
+    keys: readonly string[],
+    output: Output,
+    origins: readonly string[] = [],
+  ) {
     this.#source = { ...source, warn: output.say };
     this.#keys = keys;
     this.#output = output;
@@ -90,7 +94,7 @@ export class Application {
     this.supervisor = new Supervisor(this.loop, host);
   }
 
-  list(): Row[] {
+  list(): ReplicaRow[] {
     const rows = this.supervisor.replicas.map((replica) => describeReplica(replica, this.proxyPort));
     return rows.map((row) =>
       this.#handedOver.has(row.service) ? { ...row, reason: 'it runs under musterd exec' } : row,
@@ -105,7 +109,7 @@ export class Application {
   /** Restarts a service, and then the running services that depend on it with `restart: true`. Resolves as `Supervisor.restart` does. */
   async restart(
     { key, from, options }: Deploy & { options: RestartOptions },
-    requester: Requester,
+    requester: ControlClient,
   ): Promise<string[]> {
     this.#refuseIfHandedOver(key);
     this.#refuseOtherRelease(from);
@@ -149,7 +153,7 @@ export class Application {
   }
 
   /** Resolves as `Supervisor.stop` does. */
-  async stop({ key }: Named, { say }: Requester): Promise<string[]> {
+  async stop({ key }: Named, { say }: ControlClient): Promise<string[]> {
     this.#checkKnown(key);
     this.#refuseIfHandedOver(key);
     say(`${key} is stopping`);
@@ -159,7 +163,10 @@ export class Application {
     return cut;
   }
 
-  async printLogs({ key, follows }: Named & { follows: boolean }, { print, gone }: Requester): Promise<void> {
+  async printLogs(
+    { key, follows }: Named & { follows: boolean },
+    { print, gone }: ControlClient,
+  ): Promise<void> {
     this.#checkKnown(key);
     const log = this.#output.findLog(key);
     print(log.read());
@@ -189,12 +196,14 @@ export class Application {
   }
 
   /** Stops a service for as long as the requester runs it. Resolves with whether `up` resumes it afterwards. */
-  async handOver({ key }: Named, requester: Requester): Promise<{ readonly resumes: boolean }> {
+  async handOver({ key }: Named, requester: ControlClient): Promise<{ readonly resumes: boolean }> {
     this.#refuseIfHandedOver(key);
     const replicas = this.#listReplicas(key);
     const isJob = replicas.some(({ spec }) => spec.kind === 'job');
     if (isJob && replicas.some(({ isActive, status }) => isActive || status === 'waiting'))
-      throw new Failure(`${key} has not ended yet: wait for it, or end it with \`musterd stop ${key}\``);
+      throw new CommandFailure(
+        `${key} has not ended yet: wait for it, or end it with \`musterd stop ${key}\``,
+      );
 
     const resumes = !isJob && replicas.some(({ status }) => status !== 'stopped');
     this.#handedOver.add(key);
@@ -204,15 +213,15 @@ export class Application {
     return { resumes };
   }
 
-  /** Resolves with a `Failure` if a connection was cut. */
-  async shutDown(stop: Stop): Promise<Failure | undefined> {
+  /** Resolves with a `CommandFailure` if a connection was cut. */
+  async shutDown(stop: Stop): Promise<CommandFailure | undefined> {
     const cut = await this.supervisor.shutDown(stop);
     this.#stopped.resolve();
     const isWhole = await this.agents.close();
 
     if (cut.length === 0 && isWhole) return undefined;
     const loss = cut.length > 0 ? describeCut(cut) : 'the proxy has cut connections';
-    return new Failure(`Everything has stopped, but ${loss}`);
+    return new CommandFailure(`Everything has stopped, but ${loss}`);
   }
 
   /** Acts on a second Ctrl-C. */
@@ -221,7 +230,7 @@ export class Application {
     this.agents.hurry();
   }
 
-  async #fetchValue(spec: ServiceSpec, { source }: ConfigSpec): Promise<ConfigValue> {
+  async #fetchValue(spec: ServiceSpec, { source }: ConfigSpec): Promise<EntryValue> {
     const { agent } = await this.agents.openAccess(spec);
     const { muster, env } = agent.registry;
     const layer = {
@@ -235,11 +244,11 @@ export class Application {
       // Nothing is known of the value's layers, so it is treated as a secret.
       return { text: body, versions: '', isTrial: false, isSecret: true };
     } catch (error) {
-      throw new Failure(`${spec.key} cannot read ${source.join(', ')}: ${(error as Error).message}`);
+      throw new CommandFailure(`${spec.key} cannot read ${source.join(', ')}: ${(error as Error).message}`);
     }
   }
 
-  async #takeBack(key: string, requester: Requester, resumes: boolean): Promise<void> {
+  async #takeBack(key: string, requester: ControlClient, resumes: boolean): Promise<void> {
     await requester.gone;
     // The program of a killed `exec` runs until its watchdog has ended it.
     if (!requester.hasFinished) await sleep(foregroundClock, 2 * DEADLINES.stop.watchdogGraceMs);
@@ -260,12 +269,12 @@ export class Application {
     const meant = resolveLinks(join(from, basename(file)));
     if (!meant || meant === resolveLinks(file) || findFolderOfLink(this.locate())) return;
     const advice = 'To deploy releases, start `up` in a link such as `current`, and change that link';
-    throw new Failure(`this \`musterd up\` runs ${resolve(file)}, and not ${meant}. ${advice}`, 2);
+    throw new CommandFailure(`this \`musterd up\` runs ${resolve(file)}, and not ${meant}. ${advice}`, 2);
   }
 
   #refuseIfHandedOver(key: string): void {
     if (this.#handedOver.has(key))
-      throw new Failure(`${key} runs under \`musterd exec\`: end it there first`);
+      throw new CommandFailure(`${key} runs under \`musterd exec\`: end it there first`);
   }
 
   /** A service that runs is known even if the file has a mistake by now, or no longer has the service. */
@@ -280,7 +289,7 @@ export class Application {
   /** Reads a service from the file as that is now. */
   #readService(key: string): ServiceSpec {
     if (this.#keys.length > 0 && !this.#keys.includes(key))
-      throw new Failure(
+      throw new CommandFailure(
         `this \`musterd up\` runs only ${this.#keys.join(', ')}: start ${key} with another`,
         2,
       );

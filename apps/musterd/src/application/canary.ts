@@ -1,5 +1,5 @@
 /** The part of `musterd restart --canary` that runs in the user's own process, because only that has the user's login. */
-import { Failure } from '@muster/cli/command-line';
+import { CommandFailure } from '@muster/cli/command-line';
 import type { RolloutStart } from '@muster/contract';
 import type { Client } from '@muster/sdk';
 import { send, startRollout } from '@muster/sdk/admin';
@@ -12,7 +12,7 @@ import { ask, isOwn } from './control.ts';
 
 type Steps = Omit<RolloutStart, 'version'>;
 
-/** Starts the rollout of the file's version unless another host has, and lets the `up` at `path` join it. Rejects with a `Failure`. */
+/** Starts the rollout of the file's version unless another host has, and lets the `up` at `path` join it. Rejects with a `CommandFailure`. */
 export async function restartAsCanary(
   path: string,
   key: string,
@@ -66,7 +66,7 @@ async function startOrJoin(muster: Client, service: string, start: RolloutStart)
     await send(muster, startRollout({ service }, start));
   } catch (error) {
     if (await hasBegun()) return;
-    throw new Failure(
+    throw new CommandFailure(
       `the rollout of ${service} was not started: ${(error as Error).message}${advise(error, service)}`,
     );
   }

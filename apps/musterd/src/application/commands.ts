@@ -1,8 +1,8 @@
 /** The commands that act on a running `musterd up`. */
 import {
   bool,
+  CommandFailure,
   duration,
-  Failure,
   type FlagValues,
   resolveLane,
   START_FLAGS,
@@ -18,7 +18,7 @@ export const LANE_FLAG = string('Means the copy in this lane, if several `muster
 async function requireRunning(): Promise<RunningUp[]> {
   const running = await listRunning();
   if (running.length > 0) return running;
-  throw new Failure(
+  throw new CommandFailure(
     'you run no `musterd up` in this project. Only the user who has started one can command it, from its folder',
   );
 }
@@ -29,7 +29,8 @@ export async function findUp(key: string, laneFlag: string): Promise<string> {
   const lane = resolveLane(laneFlag) || '';
   const exact = running.find(({ rows }) => rows.some((row) => row.service === key && row.lane === lane));
   if (exact) return exact.path;
-  if (lane) throw new Failure(`${key} does not run in the lane ${laneFlag}: \`musterd ps\` lists what runs`);
+  if (lane)
+    throw new CommandFailure(`${key} does not run in the lane ${laneFlag}: \`musterd ps\` lists what runs`);
 
   // A service that is new in the file goes to the first `up`.
   const inAnyLane = running.find(({ rows }) => rows.some((row) => row.service === key));
@@ -97,7 +98,7 @@ async function actOnEach(
 ): Promise<void> {
   const cut: string[] = [];
   for (const key of keys) cut.push(...(await act(await findUp(key, lane), key)));
-  if (cut.length > 0) throw new Failure(`${outcome}, but ${describeCut(cut)}`);
+  if (cut.length > 0) throw new CommandFailure(`${outcome}, but ${describeCut(cut)}`);
 }
 
 export const STOP: CommandBody = {

@@ -21,9 +21,9 @@ import { awaitChange, isOutage, toPoll } from '@muster/sdk/config-change';
 import { foregroundClock, nodeClock } from '@muster/sdk/node-clock';
 import type { Say, ServiceSpec } from '@muster/supervisor';
 import { readFileConfigs } from '../definition/file.ts';
-import type { Source } from '../definition/service.ts';
+import type { ApplicationSource } from '../definition/service.ts';
 import type { Application } from './application.ts';
-import { isSelected, type Selection } from './config-selection.ts';
+import { isSelected, type WatchedConfigs } from './config-selection.ts';
 
 /** The folder is read again and again, which also works behind links, on mounted volumes, and before it exists. */
 const POLL_MS = 200;
@@ -38,7 +38,7 @@ const FILES_SHOWN = 3;
 type File = ConfigFile & { readonly file: string };
 
 export class ConfigPublisher {
-  readonly #source: Source;
+  readonly #source: ApplicationSource;
   readonly #folder: string;
   /** The names at the top of `muster.yaml`, if it has that section. */
   readonly #listed: readonly string[] | undefined;
@@ -51,8 +51,8 @@ export class ConfigPublisher {
   #toldDrift: ReadonlySet<string> = new Set();
   #lastProblem: string | undefined;
 
-  /** Throws a `Failure` for a mistake in `muster.yaml`. */
-  constructor(source: Source, specs: readonly ServiceSpec[], application: Application, say: Say) {
+  /** Throws a `CommandFailure` for a mistake in `muster.yaml`. */
+  constructor(source: ApplicationSource, specs: readonly ServiceSpec[], application: Application, say: Say) {
     this.#source = source;
     this.#folder = relative('', join(dirname(source.file), 'config')) || '.';
     this.#listed = readFileConfigs(source);
@@ -63,7 +63,7 @@ export class ConfigPublisher {
 
   /** Call it when the registry serves. It resolves when the services can start, and nothing in the folder makes it reject. */
   async start(): Promise<void> {
-    const isNamed = ({ env }: Pick<Source, 'env'>) => Boolean(env.MUSTER_ENDPOINTS);
+    const isNamed = ({ env }: Pick<ApplicationSource, 'env'>) => Boolean(env.MUSTER_ENDPOINTS);
     if (isNamed(this.#source) || this.#specs.every(isNamed)) return this.#tellOfSharedRegistry();
 
     this.#tellOfOtherFiles();
@@ -91,7 +91,7 @@ export class ConfigPublisher {
   }
 
   /** A restart may have given a service other `configs`. */
-  #select(): Selection {
+  #select(): WatchedConfigs {
     const specs = [...this.#specs, ...this.#application.supervisor.replicas.map(({ spec }) => spec)];
     const names = specs.flatMap((spec) => spec.configs.flatMap(({ source }) => source));
     return {

@@ -1,6 +1,6 @@
 /** Which files of `config/` are Muster's. Many frameworks keep their own settings in a folder of that name, with passwords among them. */
 
-export type Selection = {
+export type WatchedConfigs = {
   /** The names of the configurations. A star at the end of one stands for any rest. */
   readonly names: readonly string[];
   /** The namespaces whose folders count. */
@@ -9,7 +9,7 @@ export type Selection = {
 
 /** Tells whether a file is selected, or a folder may hold such a file. `path` has the segments below `config/`, and for a file ends as its name does. */
 export function isSelected(
-  { names, namespaces }: Selection,
+  { names, namespaces }: WatchedConfigs,
   path: readonly string[],
   isFolder: boolean,
 ): boolean {

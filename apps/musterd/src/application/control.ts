@@ -5,14 +5,14 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import { join, relative } from 'node:path';
 import { createInterface } from 'node:readline';
 import { orElse } from '@muster/base';
-import { Failure } from '@muster/cli/command-line';
+import { CommandFailure } from '@muster/cli/command-line';
 import { listFolders } from '@muster/sdk/project';
 import { Project } from '../client/project.ts';
 import { convertToFailure } from '../supervisor/failure.ts';
 import type { Application } from './application.ts';
 import { describeDropped } from './output.ts';
 import { findFolderOfLink, findLogicalFolder, listAncestors, resolveLinks } from './release-link.ts';
-import type { Row } from './rows.ts';
+import type { ReplicaRow } from './rows.ts';
 
 /** An `up` that has not listed its programs after this long is suspended or hangs. */
 const ANSWER_MS = 10_000;
@@ -51,7 +51,7 @@ type Answer = {
 };
 
 /** The command at the other end of a connection. */
-export class Requester {
+export class ControlClient {
   /** Resolves when the command has gone. */
   readonly gone: Promise<void>;
   /** Whether the command has sent a second line, which says that it leaves in order. */
@@ -114,7 +114,7 @@ export async function serveControl(
 
 async function listen(application: Application, directory: string): Promise<Server> {
   const server = createServer((socket) => {
-    const requester = new Requester(socket.on('error', () => {}));
+    const requester = new ControlClient(socket.on('error', () => {}));
     const lines = createInterface({ input: socket }).on('error', () => {});
     lines.once('line', async (line) => {
       lines.once('line', () => (requester.hasFinished = true));
@@ -132,13 +132,13 @@ async function listen(application: Application, directory: string): Promise<Serv
   return server;
 }
 
-async function answer(application: Application, line: string, requester: Requester): Promise<Answer> {
+async function answer(application: Application, line: string, requester: ControlClient): Promise<Answer> {
   try {
     const { method, params }: Request = JSON.parse(line);
-    if (!METHODS.includes(method)) throw new Failure(OTHER_RELEASE);
+    if (!METHODS.includes(method)) throw new CommandFailure(OTHER_RELEASE);
     return { result: (await application[method](params, requester)) ?? null };
   } catch (thrown) {
-    const { message, exitCode = 1 } = convertToFailure(thrown as Error) as Partial<Failure> & Error;
+    const { message, exitCode = 1 } = convertToFailure(thrown as Error) as Partial<CommandFailure> & Error;
     return { error: { message, exitCode } };
   }
 }
@@ -146,7 +146,7 @@ async function answer(application: Application, line: string, requester: Request
 const OTHER_RELEASE =
   'this command and the running `musterd up` are of different releases: stop `up`, and start it again';
 
-/** Calls a method of the `up` at `path`, and prints its output. Rejects with a `Failure`. */
+/** Calls a method of the `up` at `path`, and prints its output. Rejects with a `CommandFailure`. */
 export async function ask<M extends Method>(path: string, method: M, params: Params<M>): Promise<Result<M>> {
   const socket = connect(path);
   try {
@@ -171,8 +171,10 @@ export async function askOn<M extends Method>(
   try {
     return (await readResult(socket)) as Result<M>;
   } catch (cause) {
-    if (cause instanceof Failure) throw cause;
-    throw Object.assign(new Failure(`cannot command musterd up: ${(cause as Error).message}`), { cause });
+    if (cause instanceof CommandFailure) throw cause;
+    throw Object.assign(new CommandFailure(`cannot command musterd up: ${(cause as Error).message}`), {
+      cause,
+    });
   }
 }
 
@@ -180,15 +182,15 @@ async function readResult(socket: Socket): Promise<unknown> {
   for await (const line of createInterface({ input: socket })) {
     const { output, result, error }: Answer = JSON.parse(line);
     if (result !== undefined) return result;
-    if (error) throw new Failure(error.message, error.exitCode);
-    if (output === undefined) throw new Failure(OTHER_RELEASE);
+    if (error) throw new CommandFailure(error.message, error.exitCode);
+    if (output === undefined) throw new CommandFailure(OTHER_RELEASE);
     if (!process.stdout.write(output, 'latin1')) await once(process.stdout, 'drain');
   }
   throw new Error('it has ended');
 }
 
 /** A running `musterd up`: the path of its socket, and its replicas. */
-export type RunningUp = { readonly path: string; readonly rows: readonly Row[] };
+export type RunningUp = { readonly path: string; readonly rows: readonly ReplicaRow[] };
 
 /** Lists each `musterd up` that this user runs in the nearest folder that has any. */
 export async function listRunning(): Promise<RunningUp[]> {

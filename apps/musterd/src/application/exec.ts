@@ -1,20 +1,14 @@
 /** `musterd exec`: runs a command, or a service itself, in the user's terminal with what `up` gives that service. */
 import { connect } from 'node:net';
-import { Failure } from '@muster/cli/command-line';
+import type { Environment } from '@muster/base';
+import { CommandFailure } from '@muster/cli/command-line';
 import { WatchedProgram } from '@muster/cli/watchdog';
 import { foregroundClock } from '@muster/sdk/node-clock';
-import {
-  type ConfigValues,
-  DEADLINES,
-  type Ending,
-  type Environment,
-  LoneService,
-  MainLoop,
-} from '@muster/supervisor';
+import { type ConfigValues, DEADLINES, type ExitStatus, LoneService, MainLoop } from '@muster/supervisor';
 import { formatClientName, openRegistry } from '../client/registry-client.ts';
 import { clearVariables } from '../definition/spec.ts';
 import type { CommandBody } from '../process/command.ts';
-import { type Access, Agent } from '../supervisor/agent.ts';
+import { type Access, SharedClient } from '../supervisor/agent.ts';
 import { ConfigDelivery } from '../supervisor/config-delivery.ts';
 import { awaitEnding, exitLike, passSignals, say } from '../supervisor/foreground.ts';
 import { createHost } from '../supervisor/host.ts';
@@ -38,12 +32,12 @@ instances of the service meanwhile, so that this one gets all calls, and starts 
   flags: { lane: LANE_FLAG },
   async run({ args: [key = '', ...command], dashAt, flags }) {
     if (dashAt !== undefined && dashAt !== 1)
-      throw new Failure('expected one service before the dashes: musterd exec SERVICE -- COMMAND', 2);
+      throw new CommandFailure('expected one service before the dashes: musterd exec SERVICE -- COMMAND', 2);
 
     const path = await findUp(key, flags.lane as string);
     // Root would run whatever the other user's file and variables say, and leave files that this user cannot change.
     if (!isOwn(path))
-      throw new Failure(
+      throw new CommandFailure(
         'another user runs this `musterd up`: run `musterd exec` as that user, with `sudo -u`',
       );
     const context = await ask(path, 'describe', { key });
@@ -60,13 +54,13 @@ async function runWithConfigs(
   context: ServiceContext,
   values: ConfigValues,
   command: readonly string[],
-): Promise<Ending> {
+): Promise<ExitStatus> {
   const { spec, ports, port } = context;
   const findPort = (service: string) => ports[service] as number;
   const delivery = new ConfigDelivery(spec, { id: '', port, findPort, env: chooseEnvironment(context) });
   try {
     const fault = delivery.write(values);
-    if (fault) throw new Failure(`${spec.key} cannot use its configuration: ${fault.reason}`);
+    if (fault) throw new CommandFailure(`${spec.key} cannot use its configuration: ${fault.reason}`);
     return await runCommand(command, spec.directory, delivery.plan().env);
   } finally {
     delivery.remove();
@@ -78,7 +72,7 @@ function runCommand(
   [file = '', ...args]: readonly string[],
   cwd: string | undefined,
   env: Environment,
-): Promise<Ending> {
+): Promise<ExitStatus> {
   const program = new WatchedProgram(DEADLINES.stop.watchdogGraceMs);
   const child = program.spawn(file, args, { cwd, env, stdio: 'inherit' });
   child.once('exit', () => program.release());
@@ -92,7 +86,7 @@ function runCommand(
   });
 }
 
-async function runService(context: ServiceContext, path: string): Promise<Ending> {
+async function runService(context: ServiceContext, path: string): Promise<ExitStatus> {
   const { mayRegister } = context;
   const spec = { ...context.spec, replicas: 1, restart: 'no' } as const;
   clearVariables();
@@ -101,7 +95,7 @@ async function runService(context: ServiceContext, path: string): Promise<Ending
     { clientName: formatClientName(spec.name) },
     chooseEnvironment(context),
   );
-  const agent = new Agent(registry, say);
+  const agent = new SharedClient(registry, say);
   // The program calls others through the proxy of `up`, whose ports may be fixed.
   const ports = new Map(Object.entries(context.ports));
   const access: Access = { agent, mayRegister, ports, hasMetOtherRegistry: false };

@@ -2,7 +2,7 @@
 import { type Replica, type ReplicaStatus, speaksHttp, takesCalls } from '@muster/supervisor';
 
 /** One replica. A column that does not apply is empty. */
-export type Row = {
+export type ReplicaRow = {
   /** The service's key in the file. */
   readonly service: string;
   /** The id of the latest instance. */
@@ -20,7 +20,7 @@ export type Row = {
   readonly reason: string;
 };
 
-export function describeReplica(replica: Replica, proxyPort: number | undefined): Row {
+export function describeReplica(replica: Replica, proxyPort: number | undefined): ReplicaRow {
   const { spec, instance } = replica;
   const pid = instance.ending ? undefined : instance.program?.pid;
   return {

@@ -1,6 +1,6 @@
 /** `musterd run NAME -- COMMAND`: runs any unmodified program as an instance of a service, a worker or a job. */
 
-import { Exit, Failure } from '@muster/cli/command-line';
+import { CommandFailure, Exit } from '@muster/cli/command-line';
 import { foregroundClock } from '@muster/sdk/node-clock';
 import {
   checkPortFree,
@@ -17,7 +17,7 @@ import { clearVariables } from '../definition/spec.ts';
 import type { Invocation } from '../process/command.ts';
 import { takeOverNotification } from '../process/systemd.ts';
 import { readAllowedOrigins } from '../proxy/options.ts';
-import { Agent } from '../supervisor/agent.ts';
+import { SharedClient } from '../supervisor/agent.ts';
 import { convertToFailure } from '../supervisor/failure.ts';
 import { awaitEnding, exitLike, passSignals, say } from '../supervisor/foreground.ts';
 import { createHost } from '../supervisor/host.ts';
@@ -60,7 +60,7 @@ async function run(invocation: Invocation): Promise<void> {
   const { name, cacheFile } = spec;
   const client = { clientName: formatClientName(name), ...(cacheFile && { cacheFile }) };
   const env = { ...spec.env, ...spec.variables };
-  const agent = new Agent(await openRegistry(invocation.flags, client, env), say, { origins });
+  const agent = new SharedClient(await openRegistry(invocation.flags, client, env), say, { origins });
   const host = createHost({
     say,
     openAccess: () => agent.prepare(spec),
@@ -91,16 +91,19 @@ function checkHasProxy({ name, upstreams, setsProxy }: ServiceSpec): void {
   if (upstreams.length > 0 || setsProxy) return;
 
   const remedy = `for http://${name}.localhost, give it to the musterd that serves that address`;
-  throw new Failure(`--allowed-origins is for the ports of --upstream and --proxy: ${remedy}`, 2);
+  throw new CommandFailure(`--allowed-origins is for the ports of --upstream and --proxy: ${remedy}`, 2);
 }
 
 /** Such a version would get no calls, so its unit must not count as started: a pipeline would go on to stop the good version. */
-async function refuseIfRolledBack(agent: Agent, { name, fields }: ServiceSpec): Promise<void> {
+async function refuseIfRolledBack(agent: SharedClient, { name, fields }: ServiceSpec): Promise<void> {
   const { muster } = agent.registry;
   if (!fields.version || fields.lane || !(await agent.isRegistryReachable())) return;
 
   const rollout = await readProgress(muster, name, fields.version).catch(() => undefined);
   if (rollout?.state !== 'rolled-back' || rollout.version !== fields.version) return;
   if ((await countOtherVersions(muster, name, fields.version)) === 0) return;
-  throw new Failure(`${name} was not started, because ${describeRollback(name, rollout)}`, Exit.ROLLED_BACK);
+  throw new CommandFailure(
+    `${name} was not started, because ${describeRollback(name, rollout)}`,
+    Exit.ROLLED_BACK,
+  );
 }

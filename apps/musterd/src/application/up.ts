@@ -1,14 +1,21 @@
 /** `musterd up`: runs the services of `muster.yaml`, each as `musterd run` would. */
 import { resolve } from 'node:path';
 import { nearest } from '@muster/base';
-import { bool, createFieldFlags, Failure, LANE_FIELD, resolveLane, string } from '@muster/cli/command-line';
+import {
+  bool,
+  CommandFailure,
+  createFieldFlags,
+  LANE_FIELD,
+  resolveLane,
+  string,
+} from '@muster/cli/command-line';
 import { PROXY_PORT } from '@muster/proxy/port';
 import { findRegistry } from '@muster/sdk/project';
 import { checkValues } from '@muster/services';
 import { DEADLINES, type Replica, type Say, type ServiceSpec, type Stop } from '@muster/supervisor';
 import { endpoints, Project } from '../client/project.ts';
 import { readApplication, readFileOrigins } from '../definition/file.ts';
-import { LOGIN_VARIABLE, type Source } from '../definition/service.ts';
+import { type ApplicationSource, LOGIN_VARIABLE } from '../definition/service.ts';
 import { clearVariables } from '../definition/spec.ts';
 import type { CommandBody, Invocation } from '../process/command.ts';
 import { ignoreUserSignals, onStop, watchTerminal } from '../process/stop-signals.ts';
@@ -90,7 +97,7 @@ type UpOptions = {
 /** Why `up` ends. With an `error`, its exit status is not 0. */
 type Outcome = { readonly cause: Stop['cause']; readonly error?: Error | undefined };
 
-/** Runs an application until a stop signal, or until nothing is left to run, and then exits. Rejects with a `Failure` if it has failed. */
+/** Runs an application until a stop signal, or until nothing is left to run, and then exits. Rejects with a `CommandFailure` if it has failed. */
 export async function up(options: UpOptions): Promise<void> {
   const systemd = takeOverNotification();
   const source = describeSource(options);
@@ -116,7 +123,8 @@ export async function up(options: UpOptions): Promise<void> {
   let closeControl = () => {};
   const run = async () => {
     const banner = registry ? await registry.serving : formatConsoleLine(specs);
-    if (banner === undefined) throw new Failure('no program was started, because the registry did not start');
+    if (banner === undefined)
+      throw new CommandFailure('no program was started, because the registry did not start');
 
     await publisher.start();
     await application.supervisor.start(specs);
@@ -143,7 +151,7 @@ export async function up(options: UpOptions): Promise<void> {
   await exit(output, error ?? cut);
 }
 
-function describeSource({ file, lane }: UpOptions): Source {
+function describeSource({ file, lane }: UpOptions): ApplicationSource {
   checkValues({ lane: LANE_FIELD }, { lane });
   const env = {
     // Python would keep its output in a buffer, because it writes to a pipe.
@@ -158,7 +166,7 @@ function describeSource({ file, lane }: UpOptions): Source {
 
 /** Reads the services that are to run. Another `up` may run a dependency, but none of the services that were asked for. */
 async function chooseServices(
-  source: Source,
+  source: ApplicationSource,
   { keys = [], withDependencies = false }: UpOptions,
 ): Promise<ServiceSpec[]> {
   const warn = (text: string) => process.stderr.write(`musterd: ${text}\n`);
@@ -169,19 +177,19 @@ async function chooseServices(
 
   const taken = specs.filter(runsElsewhere).find(({ key }) => keys.length === 0 || keys.includes(key));
   if (taken)
-    throw new Failure(
+    throw new CommandFailure(
       `${taken.key} runs under another \`musterd up\` already: \`musterd restart\` replaces it`,
     );
   return specs.filter((spec) => !runsElsewhere(spec));
 }
 
 /** Returns why an application that has ended by itself has failed, with the exit status of its first failed program. */
-function findFailure(lead: string, replicas: readonly Replica[]): Failure | undefined {
+function findFailure(lead: string, replicas: readonly Replica[]): CommandFailure | undefined {
   const culprit = replicas.find(({ status }) => status === 'failed') ?? replicas.find(({ isUp }) => !isUp);
   if (!culprit) return undefined;
 
   const { label, problem, instance } = culprit;
-  return new Failure(`${lead}, and ${label} has failed: ${problem}`, instance.ending?.status || 1);
+  return new CommandFailure(`${lead}, and ${label} has failed: ${problem}`, instance.ending?.status || 1);
 }
 
 function listenToSignals(application: Application, say: Say, end: (outcome: Outcome) => void): void {
@@ -234,13 +242,16 @@ function refuseIfMeantForAnotherRegistry({ key, env, environment }: ServiceSpec)
     (name) => /^MU/i.test(name) && nearest(name.toUpperCase(), ['MUSTER_ENDPOINTS']),
   );
   if (misspelt)
-    throw new Failure(`nothing was started, because ${misspelt} is set: did you mean MUSTER_ENDPOINTS?`, 2);
+    throw new CommandFailure(
+      `nothing was started, because ${misspelt} is set: did you mean MUSTER_ENDPOINTS?`,
+      2,
+    );
 
   const login = names.find((name) => LOGIN_VARIABLE.test(name));
   if (!login) return;
   const advice =
     "Set MUSTER_ENDPOINTS, or start `musterd` first if the login is for this project's own registry";
-  throw new Failure(
+  throw new CommandFailure(
     `nothing was started, because ${key} has a login in ${login}, but no registry. ${advice}`,
     2,
   );

@@ -1,9 +1,9 @@
 import { credentialsFrom, readPassword, reloading } from '@muster/base';
-import { Failure } from '@muster/cli/command-line';
+import { CommandFailure } from '@muster/cli/command-line';
 import { main } from '@muster/cli/main';
 import { isLoopback, parseUrlPort } from '@muster/contract';
 import { readTextFile } from '@muster/files';
-import { findHolder, findRegistry, type Registry } from '@muster/sdk/project';
+import { type DefaultRegistry, findHolder, findRegistry } from '@muster/sdk/project';
 import { dropInheritedLogin, useLogin } from './login-store.ts';
 import { describeForeign, endpoints } from './project.ts';
 
@@ -57,10 +57,10 @@ async function findLogin(members: readonly string[]) {
 }
 
 const secret = (name: string, env = process.env, exitCode = 2) =>
-  reloading(() => readPassword(env, name, readTextFile, (text) => new Failure(text, exitCode)));
+  reloading(() => readPassword(env, name, readTextFile, (text) => new CommandFailure(text, exitCode)));
 
 /** Refuses to use another project's registry, unless the user has named it. */
-function checkOwner(registry: Registry): void {
+function checkOwner(registry: DefaultRegistry): void {
   const foreign = describeForeign(registry);
   if (foreign) throw new Error(foreign);
 }

@@ -6,8 +6,8 @@ import type { AddressInfo } from 'node:net';
 import { orElse, printableLines } from '@muster/base';
 import {
   bool,
+  CommandFailure,
   duration,
-  Failure,
   type FlagValues,
   int,
   readInputFile,
@@ -19,10 +19,10 @@ import { send } from '@muster/sdk/admin';
 import {
   beginSignIn,
   finishSignIn,
-  type Issuer,
   narrowScopes,
   revokeSignIn,
   type SignIn,
+  type SignInIssuer,
 } from '@muster/sign-in';
 import type { CommandBody } from '../process/command.ts';
 import {
@@ -75,11 +75,11 @@ async function logIn(flags: LoginFlags): Promise<void> {
   const members = endpoints(registry);
   try {
     const foreign = describeForeign(registry);
-    if (foreign) throw new Failure(foreign);
+    if (foreign) throw new CommandFailure(foreign);
     const { issuers } = await get<IssuerList>(registry.muster, 'issuers');
     await receiveSignIn(chooseIssuer(issuers, flags.issuer), flags, async (signIn) => {
       const { name } = await get<CurrentUser>(registry.muster, 'user', signIn.token);
-      if (name === undefined) throw new Failure('the registry has no users, so it needs no login');
+      if (name === undefined) throw new CommandFailure('the registry has no users, so it needs no login');
       await saveLogin({ ...signIn, name, endpoints: members });
       say(`You are logged in to ${members.join(', ')} as ${name}.`);
       if (!signIn.refreshToken)
@@ -89,7 +89,7 @@ async function logIn(flags: LoginFlags): Promise<void> {
       if (other) say(`Commands will not use this login while ${other} is set.`);
     });
   } catch (error) {
-    throw error instanceof Failure ? error : new Failure((error as Error).message);
+    throw error instanceof CommandFailure ? error : new CommandFailure((error as Error).message);
   } finally {
     await registry.muster.close();
   }
@@ -102,32 +102,41 @@ async function get<T>(muster: Client, name: string, token?: string): Promise<T> 
   } catch (error) {
     if (!(error instanceof MusterError)) throw error;
     if (error.status === undefined)
-      throw new Failure((await describeTlsFailure()) ?? `${error.message}: is MUSTER_ENDPOINTS correct?`);
-    throw token ? new Failure(`the registry does not accept this sign-in: ${error.message}`) : error;
+      throw new CommandFailure(
+        (await describeTlsFailure()) ?? `${error.message}: is MUSTER_ENDPOINTS correct?`,
+      );
+    throw token ? new CommandFailure(`the registry does not accept this sign-in: ${error.message}`) : error;
   }
 }
 
-function chooseIssuer(issuers: readonly Issuer[], named: string): Issuer {
+function chooseIssuer(issuers: readonly SignInIssuer[], named: string): SignInIssuer {
   const trim = (url: string) => url.replace(/\/$/, '');
   const [first, second] = issuers.filter(({ url }) => named === '' || trim(url) === trim(named));
   if (first && (named || !second)) return first;
   if (issuers.length === 0)
-    throw new Failure(
+    throw new CommandFailure(
       'the registry has no issuer at which people can sign in: `musterd ctl access apply` adds one',
     );
-  throw new Failure(`--issuer must name one of: ${issuers.map(({ url }) => url).join(', ')}`, 2);
+  throw new CommandFailure(`--issuer must name one of: ${issuers.map(({ url }) => url).join(', ')}`, 2);
 }
 
 /** Sends the person to the issuer and waits for their return. The browser is told how `keep` has ended. */
-async function receiveSignIn(issuer: Issuer, flags: LoginFlags, keep: (signIn: SignIn) => Promise<void>) {
+async function receiveSignIn(
+  issuer: SignInIssuer,
+  flags: LoginFlags,
+  keep: (signIn: SignIn) => Promise<void>,
+) {
   const server = createServer();
   await once(server.listen(flags.port, '127.0.0.1'), 'listening').catch((error: Error) => {
-    throw new Failure(`${error.message}: choose another --port`);
+    throw new CommandFailure(`${error.message}: choose another --port`);
   });
   const redirectUri = `http://127.0.0.1:${(server.address() as AddressInfo).port}/callback`;
   const done = Promise.withResolvers<void>();
   const late = `no sign-in came back in time. If the issuer has refused the redirect URI, register ${redirectUri} there and give its --port`;
-  const timer = setTimeout(() => done.reject(new Failure(late)), Math.min(flags.timeout.ms, 2 ** 31 - 1));
+  const timer = setTimeout(
+    () => done.reject(new CommandFailure(late)),
+    Math.min(flags.timeout.ms, 2 ** 31 - 1),
+  );
   done.promise.catch(() => {});
   try {
     let { url, pending } = await beginSignIn(issuer, redirectUri);
@@ -200,7 +209,7 @@ async function endToken(flags: FlagValues<typeof REGISTRY_FLAGS>): Promise<void>
   const registry = await openRegistry(flags, { auth: { token } });
   try {
     const foreign = describeForeign(registry);
-    if (foreign) throw new Failure(foreign);
+    if (foreign) throw new CommandFailure(foreign);
     await registry.muster.auth.logout().catch(failLogout);
     say(`The token is logged out of ${endpoints(registry).join(', ')}.`);
   } finally {
@@ -209,5 +218,5 @@ async function endToken(flags: FlagValues<typeof REGISTRY_FLAGS>): Promise<void>
 }
 
 function failLogout({ message }: Error): never {
-  throw new Failure(`the token was not ended: ${message}`);
+  throw new CommandFailure(`the token was not ended: ${message}`);
 }

@@ -13,7 +13,7 @@ import type { SignIn } from '@muster/sign-in';
 import { readJson } from './project.ts';
 
 /** The tokens go only to `endpoints`. */
-export type Login = SignIn & { readonly name: string; readonly endpoints: readonly string[] };
+type SavedLogin = SignIn & { readonly name: string; readonly endpoints: readonly string[] };
 
 /** The shares of a token's lifetime after which a command renews it. A short command thus never exits amid a renewal. */
 const RENEW_AFTER = { atStart: 1 / 2, later: 2 / 3 };
@@ -27,9 +27,9 @@ function getLoginsFolder(): string {
   return join(XDG_CONFIG_HOME || APPDATA || join(homedir(), '.config'), 'muster', 'logins');
 }
 
-const readLogin = (folder: string) => readJson<Login>(join(folder, 'login.json'));
+const readLogin = (folder: string) => readJson<SavedLogin>(join(folder, 'login.json'));
 const normalize = (url: string) => orElse(() => new URL(url).href, url);
-const isPast = (login: Login, share: number) => Date.now() >= login.askedAtMs + login.lifetimeMs * share;
+const isPast = (login: SavedLogin, share: number) => Date.now() >= login.askedAtMs + login.lifetimeMs * share;
 
 /** Lists the logins that were made for `some` or for `every` one of these members. */
 export function findLogins(endpoints: readonly string[], match: 'some' | 'every') {
@@ -45,7 +45,7 @@ export function findLogins(endpoints: readonly string[], match: 'some' | 'every'
 }
 
 /** Stores a new login in the place of any earlier one at these members. Commands that are running go on with it. */
-export async function saveLogin(login: Login): Promise<void> {
+export async function saveLogin(login: SavedLogin): Promise<void> {
   const name = createHash('sha256').update(login.endpoints.map(normalize).sort().join()).digest('hex');
   const folder = join(getLoginsFolder(), name.slice(0, 32));
   mkdirSync(folder, { recursive: true, mode: 0o700 });
@@ -55,7 +55,7 @@ export async function saveLogin(login: Login): Promise<void> {
 }
 
 /** Resolves with the login as it was last. */
-export function removeLogin(folder: string): Promise<Login | undefined> {
+export function removeLogin(folder: string): Promise<SavedLogin | undefined> {
   return withLock(folder, async () => {
     const login = readLogin(folder);
     rmSync(folder, { recursive: true, force: true });
@@ -63,7 +63,7 @@ export function removeLogin(folder: string): Promise<Login | undefined> {
   });
 }
 
-function writeLogin(folder: string, login: Login): void {
+function writeLogin(folder: string, login: SavedLogin): void {
   for (const [name, text] of Object.entries({ token: login.token, 'login.json': JSON.stringify(login) })) {
     writeFileSync(join(folder, 'next'), text, { mode: 0o600 });
     renameSync(join(folder, 'next'), join(folder, name));
@@ -91,7 +91,8 @@ const say = (text: string) => void process.stderr.write(`musterd: ${printableLin
 
 /** Renews the token if `share` of its lifetime is over. Resolves with false if that has failed, and rejects if no valid token is left. */
 async function renewLogin(folder: string, share: number): Promise<boolean> {
-  const isDue = (login?: Login): login is Login => login?.refreshToken !== undefined && isPast(login, share);
+  const isDue = (login?: SavedLogin): login is SavedLogin =>
+    login?.refreshToken !== undefined && isPast(login, share);
   const refresh = async () => {
     // Another command may have done it meanwhile.
     const login = readLogin(folder);

@@ -3,16 +3,16 @@
 import { lstatSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { orElse, withDefaultHost } from '@muster/base';
-import { Failure } from '@muster/cli/command-line';
+import { CommandFailure } from '@muster/cli/command-line';
 import {
+  type DefaultRegistry,
   findHolder,
   findRegistry,
-  type Holder,
   holderFile,
   NOTE_FILE,
-  type Note,
+  type PortHolder,
+  type ProjectNote,
   projectDirectory,
-  type Registry,
   type Running,
   runningFor,
 } from '@muster/sdk/project';
@@ -40,16 +40,16 @@ export class Project {
 
   /** The port that the project had last: its programs look for the registry there. */
   get lastPort(): number | undefined {
-    const [port] = listPorts(readJson<Note>(this.#note) ?? { urls: [] });
+    const [port] = listPorts(readJson<ProjectNote>(this.#note) ?? { urls: [] });
     return Number(port) || undefined;
   }
 
   /** The port that its proxy had last, which bookmarks name. */
   get lastProxyPort(): number | undefined {
-    return Number(readJson<Note>(this.#note)?.proxyPort) || undefined;
+    return Number(readJson<ProjectNote>(this.#note)?.proxyPort) || undefined;
   }
 
-  write(note: Note): void {
+  write(note: ProjectNote): void {
     this.prepare();
     writeJson(this.#note, note);
     for (const port of listPorts(note)) this.#claim(port, note);
@@ -62,10 +62,10 @@ export class Project {
   }
 
   /** Records for the user's other projects that this one holds the port. Without a `pid` it releases the port. */
-  #claim(port: string, { pid, urls }: Note): void {
+  #claim(port: string, { pid, urls }: ProjectNote): void {
     const file = holderFile(port);
     if (file === undefined) return;
-    const holder: Holder | undefined =
+    const holder: PortHolder | undefined =
       pid === undefined ? undefined : { pid, directory: this.#project, urls };
     try {
       mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
@@ -76,11 +76,11 @@ export class Project {
     }
   }
 
-  /** Throws `Failure` if the folder is or holds a symbolic link. A cloned repository could point one at any file. */
+  /** Throws `CommandFailure` if the folder is or holds a symbolic link. A cloned repository could point one at any file. */
   refuseLinks(path = this.directory): void {
     const found = lstatSync(path, { throwIfNoEntry: false });
     if (found?.isSymbolicLink())
-      throw new Failure(
+      throw new CommandFailure(
         `${path} is a symbolic link, so Muster would write outside its folder: remove the link`,
         1,
       );
@@ -109,7 +109,7 @@ export function writeJson(path: string, value: unknown): void {
   }
 }
 
-function listPorts({ urls }: Note): readonly string[] {
+function listPorts({ urls }: ProjectNote): readonly string[] {
   return urls.flatMap((url) => URL.parse(url)?.port ?? []);
 }
 
@@ -121,7 +121,7 @@ export function describePortUser(port: number): string {
 }
 
 /** Returns the members' URLs, the same ones that `connect()` would use. */
-export function endpoints(registry: Registry = findRegistry(process.env)): readonly string[] {
+export function endpoints(registry: DefaultRegistry = findRegistry(process.env)): readonly string[] {
   const named = registry
     .members()
     .split(',')
@@ -132,7 +132,7 @@ export function endpoints(registry: Registry = findRegistry(process.env)): reado
 }
 
 /** Returns an error message if another project has the registry's port. */
-export function describeForeign(registry: Registry, urls = endpoints(registry)): string | undefined {
+export function describeForeign(registry: DefaultRegistry, urls = endpoints(registry)): string | undefined {
   for (const url of urls) {
     const text = URL.canParse(url) && registry.refusal(new URL(url).port);
     if (text)

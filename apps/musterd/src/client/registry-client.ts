@@ -1,11 +1,11 @@
 /** Selects the registry and the credentials for `run`, `proxy` and `url` from flags, environment and project. */
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
-import { bool, Failure, groupFlags, string } from '@muster/cli/command-line';
+import { bool, CommandFailure, groupFlags, string } from '@muster/cli/command-line';
 import { DEFAULT_NAMESPACE } from '@muster/contract';
 import { type Client, type ConnectOptions, MusterError } from '@muster/sdk';
 import { type ClientWithCalls, connectWithCalls } from '@muster/sdk/calls';
-import { findRegistry, type Registry } from '@muster/sdk/project';
+import { type DefaultRegistry, findRegistry } from '@muster/sdk/project';
 import { servicesPrefix, toLaneNamespace } from '@muster/services';
 import { dropInheritedLogin, findOtherCredentials, useLogin } from './login-store.ts';
 import { describeForeign, endpoints } from './project.ts';
@@ -32,7 +32,7 @@ export const REGISTRY_FLAGS = groupFlags(
 export const formatClientName = (name: string): string =>
   `${name} on ${hostname().slice(0, 40)}, process ${process.pid}`;
 
-export type OpenRegistry = Registry & ClientWithCalls & { readonly env: NodeJS.ProcessEnv };
+export type OpenRegistry = DefaultRegistry & ClientWithCalls & { readonly env: NodeJS.ProcessEnv };
 
 /** Connects to the registry. The flags and the login are copied into `env`, so that child programs use them too. */
 export async function openRegistry(
@@ -60,20 +60,20 @@ export async function openRegistry(
   const mayUseLogin = !findOtherCredentials(env) && !options.auth && !describeForeign(registry);
   const file =
     mayUseLogin &&
-    (await useLogin(endpoints(registry)).catch((error) => Promise.reject(new Failure(error.message))));
+    (await useLogin(endpoints(registry)).catch((error) => Promise.reject(new CommandFailure(error.message))));
   if (file) env.MUSTER_TOKEN_FILE = file;
   try {
     const client = connectIn(env, options);
     handOnEndpoints(registry, env);
     return { ...registry, ...client, env };
   } catch (error) {
-    if (error instanceof MusterError) throw new Failure(error.message, 2);
+    if (error instanceof MusterError) throw new CommandFailure(error.message, 2);
     throw error;
   }
 }
 
 /** Tells child programs where the registry is. If the port is another project's, they must find the registry themselves. */
-function handOnEndpoints(registry: Registry, env: NodeJS.ProcessEnv): void {
+function handOnEndpoints(registry: DefaultRegistry, env: NodeJS.ProcessEnv): void {
   if (describeForeign(registry)) return;
   env.MUSTER_ENDPOINTS = endpoints(registry).join(',');
   if (registry.isGuessed) env.MUSTER_GUESSED_ENDPOINTS = env.MUSTER_ENDPOINTS;

@@ -1,6 +1,6 @@
 /** `musterd url NAME`: prints the URL of a healthy instance, for shell scripts. */
 
-import { Failure, LOOKUP_FLAGS, readFieldFlags } from '@muster/cli/command-line';
+import { CommandFailure, LOOKUP_FLAGS, readFieldFlags } from '@muster/cli/command-line';
 import type { InstanceFilter } from '@muster/contract';
 import { MusterError } from '@muster/sdk';
 import { getRules, send } from '@muster/sdk/admin';
@@ -37,7 +37,7 @@ async function printUrl({ args: [name = ''], flags }: Invocation): Promise<void>
   const members = endpoints(registry);
   try {
     const elsewhere = describeForeign(registry);
-    if (elsewhere) throw new Failure(elsewhere);
+    if (elsewhere) throw new CommandFailure(elsewhere);
     // Probe first: this fails with a reason where `discover` would keep waiting.
     await checkPermission(registry, name, 'read', TIMEOUT_MS);
     const view = await muster.services.discover(name, { ...filter, signal: AbortSignal.timeout(TIMEOUT_MS) });
@@ -47,18 +47,18 @@ async function printUrl({ args: [name = ''], flags }: Invocation): Promise<void>
     const chosen = pickServing(safe, filter, rules.body, Math.random(), Date.now());
     if (chosen === undefined) {
       if (view.all.length === 0 && Object.keys(filter).length > 0)
-        throw new Failure(`no instance of ${name} at ${members.join(', ')} passes the filters`);
+        throw new CommandFailure(`no instance of ${name} at ${members.join(', ')} passes the filters`);
       const others = view.all.length === 0 ? await listFirstServices(muster, TIMEOUT_MS) : [];
-      throw new Failure(describeNoInstance(name, view.all.length, members, others));
+      throw new CommandFailure(describeNoInstance(name, view.all.length, members, others));
     }
     process.stdout.write(`${chosen.url}\n`);
   } catch (error) {
     if (!(error instanceof MusterError)) throw error;
     const refusal = await describeRefusal(error, name, 'read');
-    if (refusal !== undefined) throw new Failure(refusal);
+    if (refusal !== undefined) throw new CommandFailure(refusal);
     const isSilent = error.code === 'ABORTED' || error.code === 'DEADLINE' || error.code === 'CONNECT_FAILED';
     const hint = isSilent ? 'is musterd running, and is MUSTER_ENDPOINTS correct?' : error.message;
-    throw new Failure(`no answer from the registry at ${members.join(', ')}: ${hint}`);
+    throw new CommandFailure(`no answer from the registry at ${members.join(', ')}: ${hint}`);
   } finally {
     await muster.close();
   }

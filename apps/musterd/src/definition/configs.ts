@@ -3,7 +3,7 @@ import { isConfigName } from '@muster/contract';
 import { type Fields, isMap } from '@muster/services';
 import type { CommandLine, ConfigSpec } from '@muster/supervisor';
 import { checkConfigs, type WrittenConfig } from '../supervisor/config-options.ts';
-import { expand, type Scope } from '../supervisor/references.ts';
+import { expand, type VariableScope } from '../supervisor/references.ts';
 import { areTexts, isCommand } from './fields.ts';
 import { checkMembers, refuse } from './mistakes.ts';
 
@@ -22,12 +22,12 @@ export const FOLDER_FIELDS = {
 } satisfies Fields;
 
 /** Throws a `FieldError` for the first mistake. */
-export function readConfigs(entries: readonly unknown[], scope: Scope): ConfigSpec[] {
+export function readConfigs(entries: readonly unknown[], scope: VariableScope): ConfigSpec[] {
   return checkConfigs(entries.map((entry, index) => readEntry(`configs.${index}`, entry, scope)));
 }
 
 /** A name alone is a `source`. */
-function readEntry(field: string, entry: unknown, scope: Scope): WrittenConfig {
+function readEntry(field: string, entry: unknown, scope: VariableScope): WrittenConfig {
   const members = isMap(entry) ? entry : { source: entry };
   checkMembers(field, members, CONFIG_MEMBERS);
 

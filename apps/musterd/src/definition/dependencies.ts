@@ -5,7 +5,7 @@ import { checkMembers, parseBoolean, refuse, suggest } from './mistakes.ts';
 
 export const CONDITIONS = ['service_started', 'service_healthy', 'service_completed_successfully'] as const;
 
-export type Condition = Dependency['condition'];
+export type DependencyCondition = Dependency['condition'];
 
 /** The dependencies of each service in the file, by its key. */
 export type DependencyGraph = ReadonlyMap<string, readonly Dependency[]>;
@@ -84,10 +84,10 @@ export function addDependencies(graph: DependencyGraph, keys: readonly string[])
 }
 
 /** Returns the conditions for which any service waits, by the key of the service that is to meet them. */
-export function listAwaited(graph: DependencyGraph): ReadonlyMap<string, ReadonlySet<Condition>> {
-  const awaited = new Map<string, Set<Condition>>();
+export function listAwaited(graph: DependencyGraph): ReadonlyMap<string, ReadonlySet<DependencyCondition>> {
+  const awaited = new Map<string, Set<DependencyCondition>>();
   for (const { key, condition } of [...graph.values()].flat())
-    awaited.set(key, (awaited.get(key) ?? new Set<Condition>()).add(condition));
+    awaited.set(key, (awaited.get(key) ?? new Set<DependencyCondition>()).add(condition));
   return awaited;
 }
 

@@ -1,6 +1,6 @@
 /** `muster.yaml` as it is written, and the mistakes that have been found in it. */
 import { existsSync } from 'node:fs';
-import { Failure } from '@muster/cli/command-line';
+import { CommandFailure } from '@muster/cli/command-line';
 import { readTextFile, TextMistake, UnreadableFile } from '@muster/files';
 import { type Dialect, isNull, parseYaml, toPlainValue, type YamlDocument } from '@muster/files/yaml';
 import { isMap } from '@muster/services';
@@ -24,7 +24,7 @@ export class ApplicationFile {
   readonly #document: YamlDocument<unknown>;
   readonly #mistakes: string[] = [];
 
-  /** Throws a `Failure` if the file is missing, or is no YAML. */
+  /** Throws a `CommandFailure` if the file is missing, or is no YAML. */
   constructor(path: string) {
     this.#path = path;
     this.#document = this.#parse();
@@ -65,7 +65,7 @@ export class ApplicationFile {
   }
 
   throwMistakes(): void {
-    if (this.#mistakes.length > 0) throw new Failure(this.#mistakes.join('\n'), 2);
+    if (this.#mistakes.length > 0) throw new CommandFailure(this.#mistakes.join('\n'), 2);
   }
 
   /** Puts the file, the line and the path before a text. */
@@ -75,13 +75,13 @@ export class ApplicationFile {
 
   #parse(): YamlDocument<unknown> {
     if (!existsSync(this.#path))
-      throw new Failure(`cannot read ${this.#path}: \`musterd help up\` shows such a file`, 2);
+      throw new CommandFailure(`cannot read ${this.#path}: \`musterd help up\` shows such a file`, 2);
 
     try {
       return parseYaml(readTextFile(this.#path), DIALECT);
     } catch (error) {
-      if (error instanceof UnreadableFile) throw new Failure(error.message, 2);
-      throw error instanceof TextMistake ? new Failure(this.#format(error), 2) : error;
+      if (error instanceof UnreadableFile) throw new CommandFailure(error.message, 2);
+      throw error instanceof TextMistake ? new CommandFailure(this.#format(error), 2) : error;
     }
   }
 

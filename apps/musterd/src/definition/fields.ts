@@ -2,9 +2,9 @@
 import { goDurationMs } from '@muster/base';
 import { LANE_FIELD } from '@muster/cli/command-line';
 import {
-  type Field,
   type Fields,
   INSTANCE_FIELDS,
+  type InstanceField,
   isMap,
   isWithin,
   NAME_FIELDS,
@@ -16,7 +16,7 @@ import { CONFIG_FIELDS } from '../supervisor/config-options.ts';
 import { parseSignal } from '../supervisor/signals.ts';
 import { HEALTHCHECK_FLAGS } from './healthcheck.ts';
 
-type ServiceField = Field & {
+type ServiceField = InstanceField & {
   /** The flags that spell the field together, if it has members. By default it has one flag. */
   readonly flags?: Fields;
 };
@@ -26,7 +26,7 @@ export const areTexts = (value: unknown): value is string[] =>
   Array.isArray(value) && value.every((item) => typeof item === 'string');
 export const isCommand = (value: unknown): value is CommandLine =>
   isText(value) || (areTexts(value) && isText(value[0]));
-const oneOf = (words: readonly unknown[], help: string): Field => {
+const oneOf = (words: readonly unknown[], help: string): InstanceField => {
   return {
     type: 'text',
     expected: `one of ${words.join(', ')}`,

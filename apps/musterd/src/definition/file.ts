@@ -15,12 +15,12 @@ import {
 import { ApplicationFile } from './document.ts';
 import { listHostWarnings } from './host-names.ts';
 import { refuse, suggest } from './mistakes.ts';
-import { type DeclaredService, readService, type Source } from './service.ts';
+import { type ApplicationSource, type DeclaredService, readService } from './service.ts';
 import { listTexts, readDotEnv, refuseVariable, type Variables } from './variables.ts';
 
-/** Returns the services with these keys, or else all. Throws a `Failure` that has a line for each mistake. */
+/** Returns the services with these keys, or else all. Throws a `CommandFailure` that has a line for each mistake. */
 export function readApplication(
-  source: Source,
+  source: ApplicationSource,
   keys: readonly string[],
   { withDependencies = false } = {},
 ): ServiceSpec[] {
@@ -63,7 +63,7 @@ export function readApplication(
   return specs;
 }
 
-/** Reads only the dependencies of a file's services. Throws a `Failure` for a mistake in them. */
+/** Reads only the dependencies of a file's services. Throws a `CommandFailure` for a mistake in them. */
 export function readDependencyGraph(path: string): DependencyGraph {
   const file = new ApplicationFile(path);
   const graph = readGraph(file);
@@ -71,8 +71,8 @@ export function readDependencyGraph(path: string): DependencyGraph {
   return graph;
 }
 
-/** Reads only a file's `allowedOrigins`. Throws a `Failure` for a mistake in them. */
-export function readFileOrigins(source: Source): string[] {
+/** Reads only a file's `allowedOrigins`. Throws a `CommandFailure` for a mistake in them. */
+export function readFileOrigins(source: ApplicationSource): string[] {
   const file = new ApplicationFile(source.file);
   const scope = createScope(source.env, listTexts(readDotEnv(source)));
   const convert = (item: unknown) =>
@@ -87,8 +87,8 @@ export function readFileOrigins(source: Source): string[] {
   return allowedOrigins as string[];
 }
 
-/** Reads only the `configs` beside a file's `services`, if it has that section. Throws a `Failure` for a mistake in it. */
-export function readFileConfigs(source: Source): string[] | undefined {
+/** Reads only the `configs` beside a file's `services`, if it has that section. Throws a `CommandFailure` for a mistake in it. */
+export function readFileConfigs(source: ApplicationSource): string[] | undefined {
   const file = new ApplicationFile(source.file);
   const configs = file.configs === undefined ? undefined : [file.configs ?? []].flat();
   file.noteMistakeAt([], () => checkValues(FOLDER_FIELDS, { configs }));

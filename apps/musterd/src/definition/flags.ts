@@ -1,5 +1,11 @@
 /** Spells `SERVICE_FIELDS` as the command line of `musterd run` and `musterd init service`. */
-import { createFieldFlags, Failure, type Flags, groupFlags, readFieldFlags } from '@muster/cli/command-line';
+import {
+  CommandFailure,
+  createFieldFlags,
+  type Flags,
+  groupFlags,
+  readFieldFlags,
+} from '@muster/cli/command-line';
 import { FieldError, type Fields } from '@muster/services';
 import type { ServiceSpec } from '@muster/supervisor';
 import type { Invocation } from '../process/command.ts';
@@ -35,13 +41,13 @@ export const SERVICE_FLAGS = groupFlags(
   },
 );
 
-/** `call` is the command, such as `musterd run`. Throws a `Failure` or a `FieldError` for a mistake. */
+/** `call` is the command, such as `musterd run`. Throws a `CommandFailure` or a `FieldError` for a mistake. */
 export function parseService(
   call: string,
   { args: [name = '', ...words], dashAt, flags }: Invocation,
 ): ServiceSpec {
   if (dashAt !== 1 || words.length === 0 || words[0]?.startsWith('-'))
-    throw new Failure(`expected the name of a service and a command: ${call} ${SERVICE_USAGE}`, 2);
+    throw new CommandFailure(`expected the name of a service and a command: ${call} ${SERVICE_USAGE}`, 2);
 
   const { env } = process;
   const warn = (text: string) => void process.stderr.write(`musterd: ${text}\n`);
@@ -87,5 +93,5 @@ function nameFlag(error: FieldError): Error {
 
   const own = HEALTHCHECK_FLAGS[members[0] ?? '']?.flag;
   const subject = name === 'environment' ? [main, ...members].join(' ') : (own ?? main);
-  return new Failure(`--${subject}${error.message.slice(error.field.length)}`, 2);
+  return new CommandFailure(`--${subject}${error.message.slice(error.field.length)}`, 2);
 }

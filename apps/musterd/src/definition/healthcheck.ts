@@ -1,6 +1,6 @@
 /** `healthcheck`, as the Compose Specification defines it. */
 import { goDurationMs } from '@muster/base';
-import type { Field, Fields } from '@muster/services';
+import type { Fields, InstanceField } from '@muster/services';
 import { type CommandLine, DEADLINES, type HealthSpec } from '@muster/supervisor';
 import { escapeDollars } from '../supervisor/references.ts';
 import { checkMembers, parseBoolean, refuse } from './mistakes.ts';
@@ -19,7 +19,7 @@ const DEFAULTS = { intervalMs: 30_000, timeoutMs: 30_000, retries: 3 };
 const DAY_MS = 86_400_000;
 
 /** `readHealthcheck` checks the text. */
-const describeFlag = (flag: string, help: string): Field => ({
+const describeFlag = (flag: string, help: string): InstanceField => ({
   type: 'text',
   expected: 'a text',
   accepts: () => true,

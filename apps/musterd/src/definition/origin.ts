@@ -1,8 +1,8 @@
 import { dirname, resolve } from 'node:path';
-import type { Environment } from '@muster/supervisor';
+import type { Environment } from '@muster/base';
 
 /** Where a service is declared. */
-export type Origin = {
+export type DeclarationSite = {
   /** The path of `muster.yaml`. It is absent for a command line. */
   readonly file?: string;
   /** The environment of `musterd`. */
@@ -14,6 +14,6 @@ export type Origin = {
 };
 
 /** A path starts at the folder of the file, or else at the working folder. */
-export function resolvePath({ file }: Origin, path: string): string {
+export function resolvePath({ file }: DeclarationSite, path: string): string {
   return resolve(file === undefined ? '.' : dirname(file), path);
 }

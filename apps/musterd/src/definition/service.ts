@@ -10,13 +10,13 @@ import {
   expand,
   listVariables,
   PORT_PLACEHOLDER,
-  type Scope,
+  type VariableScope,
 } from '../supervisor/references.ts';
-import type { Condition, DependencyGraph } from './dependencies.ts';
+import type { DependencyCondition, DependencyGraph } from './dependencies.ts';
 import { convertToMs, type ServiceValues, VARIABLE_FIELDS } from './fields.ts';
 import { readHealthcheck } from './healthcheck.ts';
 import { refuse } from './mistakes.ts';
-import { type Origin, resolvePath } from './origin.ts';
+import { type DeclarationSite, resolvePath } from './origin.ts';
 import { buildSpec } from './spec.ts';
 import { readValues } from './values.ts';
 import { listTexts, readServiceVariables, refuseVariable, selectTexts, type Variables } from './variables.ts';
@@ -25,7 +25,7 @@ import { listTexts, readServiceVariables, refuseVariable, selectTexts, type Vari
 export const LOGIN_VARIABLE = /^MUSTER_(USER|CERT|KEY|(PASSWORD|TOKEN)(_FILE)?)$/;
 
 /** Where the services of an application come from. */
-export type Source = Origin & { readonly file: string };
+export type ApplicationSource = DeclarationSite & { readonly file: string };
 
 /** A service, with what the checks across services need to name the cause of a mistake. */
 export type DeclaredService = {
@@ -42,15 +42,20 @@ type Project = {
   /** The dependencies of each service. */
   readonly graph: DependencyGraph;
   /** The conditions for which others wait, by the key of each service. */
-  readonly awaited: ReadonlyMap<string, ReadonlySet<Condition>>;
+  readonly awaited: ReadonlyMap<string, ReadonlySet<DependencyCondition>>;
   /** The variables of `.env`. */
   readonly dotEnv: Variables;
   /** Those and the variables of `up`. */
-  readonly scope: Scope;
+  readonly scope: VariableScope;
 };
 
 /** Reads a service of the file. Throws what `listFieldErrors` takes. */
-export function readService(key: string, fields: unknown, source: Source, project: Project): DeclaredService {
+export function readService(
+  key: string,
+  fields: unknown,
+  source: ApplicationSource,
+  project: Project,
+): DeclaredService {
   checkValue('', NAME_FIELDS.name, key);
   return declareService(key, readValues(fields, project.scope), source, project);
 }
@@ -59,7 +64,7 @@ export function readService(key: string, fields: unknown, source: Source, projec
 export function declareService(
   key: string,
   values: ServiceValues,
-  source: Origin,
+  source: DeclarationSite,
   { graph, awaited, dotEnv, scope }: Project,
 ): DeclaredService {
   const isFromFlags = source.file === undefined;
@@ -118,7 +123,7 @@ function blameVariable({ expected }: FieldError, variables: Variables): void {
 }
 
 /** Returns the number in the service's own variable `PORT`, unless that depends on the instance. */
-function readPortVariable(variables: Variables, scope: Scope): number | undefined {
+function readPortVariable(variables: Variables, scope: VariableScope): number | undefined {
   const variable = variables.get('PORT');
   if (!variable) return undefined;
 
@@ -133,7 +138,7 @@ function readPortVariable(variables: Variables, scope: Scope): number | undefine
 function chooseKind(
   key: string,
   values: ServiceValues,
-  awaited: ReadonlySet<Condition> | undefined,
+  awaited: ReadonlySet<DependencyCondition> | undefined,
 ): ServiceKind {
   const { register, restart } = values;
   if (awaited?.has('service_completed_successfully')) {
@@ -176,7 +181,7 @@ function chooseRestart({ restart }: ServiceValues, runsOnce: boolean): ServiceSp
   return restart === 'unless-stopped' ? 'always' : restart;
 }
 
-function findDirectory({ directory }: ServiceValues, source: Origin): string | undefined {
+function findDirectory({ directory }: ServiceValues, source: DeclarationSite): string | undefined {
   if (directory === undefined && source.file === undefined) return undefined;
 
   const path = resolvePath(source, directory ?? '.');
@@ -188,8 +193,8 @@ function findDirectory({ directory }: ServiceValues, source: Origin): string | u
 function applyMusterVariables(
   variables: Variables,
   directory: string | undefined,
-  scope: Scope,
-  source: Origin,
+  scope: VariableScope,
+  source: DeclarationSite,
 ): Pick<ServiceSpec, 'env' | 'environment'> {
   const environment = listTexts(variables);
 

@@ -1,4 +1,6 @@
 /** Completes a `ServiceSpec` with the fields that variables can set too, and with what follows from them. */
+
+import type { Environment } from '@muster/base';
 import { resolveLane } from '@muster/cli/command-line';
 import { type InstancePut, parseDurationMs, parseUrlPort } from '@muster/contract';
 import {
@@ -13,7 +15,6 @@ import {
 } from '@muster/services';
 import {
   DEADLINES,
-  type Environment,
   type HealthSpec,
   type ServiceSpec,
   speaksHttp,

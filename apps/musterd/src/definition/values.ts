@@ -1,13 +1,13 @@
 /** Turns the texts of a service in `muster.yaml` into checked values. */
-import { checkValue, type Field, isMap, parseFieldTexts } from '@muster/services';
-import { expand, type Scope } from '../supervisor/references.ts';
+import { checkValue, type InstanceField, isMap, parseFieldTexts } from '@muster/services';
+import { expand, type VariableScope } from '../supervisor/references.ts';
 import { FIELD_ADVICE } from './compose-advice.ts';
 import { readConfigs } from './configs.ts';
 import { areTexts, SERVICE_FIELDS, type ServiceValues } from './fields.ts';
 import { checkEach, refuse, spellBoolean, suggest } from './mistakes.ts';
 
 /** Throws for all unknown fields and bad values together. */
-export function readValues(fields: unknown, scope: Scope): ServiceValues {
+export function readValues(fields: unknown, scope: VariableScope): ServiceValues {
   if (!isMap(fields)) refuse('', 'expected the fields of a service, such as command');
 
   const values: Record<string, unknown> = {};
@@ -25,14 +25,14 @@ export function readValues(fields: unknown, scope: Scope): ServiceValues {
   return values as ServiceValues;
 }
 
-function findField(name: string): Field {
-  if (Object.hasOwn(SERVICE_FIELDS, name)) return SERVICE_FIELDS[name] as Field;
+function findField(name: string): InstanceField {
+  if (Object.hasOwn(SERVICE_FIELDS, name)) return SERVICE_FIELDS[name] as InstanceField;
   const advice = FIELD_ADVICE.get(name) ?? suggest(name, Object.keys(SERVICE_FIELDS));
   refuse(name, `there is no such field: ${advice}`);
 }
 
 /** Converts a value as the flag of its field would. A text also stands for a list with that one item. */
-function convertValue(name: string, field: Field, value: unknown, scope: Scope): unknown {
+function convertValue(name: string, field: InstanceField, value: unknown, scope: VariableScope): unknown {
   // These are expanded for each instance, because they may name its port.
   if (name === 'command') return value;
   if (name === 'configs') return typeof value === 'string' ? [value] : value;
@@ -45,13 +45,13 @@ function convertValue(name: string, field: Field, value: unknown, scope: Scope):
 }
 
 /** A switch, and a word of which there are only a few, may be written in any case. */
-function spellWord(name: string, field: Field, text: string): string {
+function spellWord(name: string, field: InstanceField, text: string): string {
   if (name === 'register' || field.type === 'boolean') return spellBoolean(text.toLowerCase());
   return ['restart', 'update_order', 'scheme', 'trial'].includes(name) ? text.toLowerCase() : text;
 }
 
 /** A name without a value gets `null`. The mistakes are told here, because `checkValue` would show the values. */
-function convertEnvironment(value: unknown, scope: Scope): unknown {
+function convertEnvironment(value: unknown, scope: VariableScope): unknown {
   if (areTexts(value)) return Object.fromEntries(value.map((item) => splitPair(item, scope)));
 
   const field = findField('environment');
@@ -60,7 +60,7 @@ function convertEnvironment(value: unknown, scope: Scope): unknown {
 }
 
 /** Splits `NAME=VALUE`. In this form, Compose expands the name too. */
-function splitPair(item: string, scope: Scope): [string, string | null] {
+function splitPair(item: string, scope: VariableScope): [string, string | null] {
   const [written = '', text = null] = item.split(/=(.*)/s);
   const name = expand('environment', written, scope);
   if (!/^[^=]+$/.test(name))
@@ -68,13 +68,13 @@ function splitPair(item: string, scope: Scope): [string, string | null] {
   return [name, text];
 }
 
-function convertHealthcheck({ test, ...others }: Record<string, unknown>, scope: Scope): unknown {
+function convertHealthcheck({ test, ...others }: Record<string, unknown>, scope: VariableScope): unknown {
   const expanded = mapTexts(others, (text) => expand('healthcheck', text, scope));
   return Object.assign({ test }, expanded);
 }
 
 /** The members of a check may be numbers and booleans, but its headers stay texts. */
-function convertCheck(field: Field, { headers, ...others }: Record<string, unknown>): unknown {
+function convertCheck(field: InstanceField, { headers, ...others }: Record<string, unknown>): unknown {
   const converted = mapTexts(others, (text) =>
     parseFieldTexts({ ...field, type: 'number' }, [spellBoolean(text)]),
   );

@@ -5,16 +5,21 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import type { Environment, ServiceSpec } from '@muster/supervisor';
+import type { Environment } from '@muster/base';
+import type { ServiceSpec } from '@muster/supervisor';
 import { planLaunch } from '../supervisor/launch.ts';
 import { readApplication } from './file.ts';
-import type { Source } from './service.ts';
+import type { ApplicationSource } from './service.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'variables-'));
 after(() => rmSync(folder, { recursive: true }));
 
 /** In both texts, `%` stands for a dollar sign. Every call rewrites the same two files. */
-function read(dotEnv: string, services: string, source: Partial<Source> = {}): [ServiceSpec, ServiceSpec] {
+function read(
+  dotEnv: string,
+  services: string,
+  source: Partial<ApplicationSource> = {},
+): [ServiceSpec, ServiceSpec] {
   const file = join(folder, 'muster.yaml');
   writeFileSync(join(folder, '.env'), dotEnv.replaceAll('%', '$'));
   writeFileSync(file, `services: {${services}, db: {command: x}}`.replaceAll('%', '$'));

@@ -1,7 +1,7 @@
 /** Gathers variables from `.env`, `env_file` and `environment`, with the precedence that they have in Compose. */
 import { existsSync, statSync } from 'node:fs';
 import { orElse } from '@muster/base';
-import { Failure } from '@muster/cli/command-line';
+import { CommandFailure } from '@muster/cli/command-line';
 import { parseEnvFile, parseRawEnvFile } from '@muster/configs/values';
 import { readTextFile, SourceText } from '@muster/files';
 import { FieldError, isMap } from '@muster/services';
@@ -10,12 +10,12 @@ import {
   escapeDollars,
   interpolate,
   PORT_PLACEHOLDER,
-  type Scope,
   type Template,
+  type VariableScope,
 } from '../supervisor/references.ts';
 import type { ServiceValues } from './fields.ts';
 import { checkMembers, parseBoolean, refuse } from './mistakes.ts';
-import { type Origin, resolvePath } from './origin.ts';
+import { type DeclarationSite, resolvePath } from './origin.ts';
 
 export const ENV_FILE_MEMBERS = ['path', 'required', 'format'];
 
@@ -39,8 +39,8 @@ type EnvFile = {
   readonly isRaw?: boolean;
 };
 
-/** Reads the `.env` beside `muster.yaml`, if there is one. Throws a `Failure` for its first mistake. */
-export function readDotEnv(source: Origin): Variables {
+/** Reads the `.env` beside `muster.yaml`, if there is one. Throws a `CommandFailure` for its first mistake. */
+export function readDotEnv(source: DeclarationSite): Variables {
   // A folder of that name is usually a virtual environment of Python.
   const isFolder = orElse(() => statSync(resolvePath(source, '.env')).isDirectory(), false);
   if (isFolder) return new Map();
@@ -49,13 +49,17 @@ export function readDotEnv(source: Origin): Variables {
     return loadEnvFiles([{ path: '.env' }], createScope(source.env), source);
   } catch (error) {
     throw error instanceof FieldError
-      ? new Failure(error.message.slice(`${error.field}: `.length), 2)
+      ? new CommandFailure(error.message.slice(`${error.field}: `.length), 2)
       : error;
   }
 }
 
 /** Returns the variables that a service sets. `project` has those of `up` and of `.env`. Throws a `FieldError`. */
-export function readServiceVariables(values: ServiceValues, project: Scope, source: Origin): Variables {
+export function readServiceVariables(
+  values: ServiceValues,
+  project: VariableScope,
+  source: DeclarationSite,
+): Variables {
   const entries = new Map(Object.entries(values.environment ?? {}));
   const inherit = (name: string) => (name === 'PORT' ? PORT_PLACEHOLDER : project.lookUp(name));
   const lookUpEntry = (name: string) => {
@@ -101,7 +105,11 @@ function readEnvFileEntry(entry: unknown): EnvFile {
 }
 
 /** A later line replaces an earlier one. A placeholder takes its value from the `outer` scope, or else from an earlier line. */
-function loadEnvFiles(files: readonly EnvFile[], outer: Scope, source: Origin): Map<string, Variable> {
+function loadEnvFiles(
+  files: readonly EnvFile[],
+  outer: VariableScope,
+  source: DeclarationSite,
+): Map<string, Variable> {
   const variables = new Map<string, Variable>();
   let addedChars = 0;
   const lookUpAt = (place: string) => (name: string) => {
@@ -125,7 +133,7 @@ function loadEnvFiles(files: readonly EnvFile[], outer: Scope, source: Origin): 
   return variables;
 }
 
-function readAssignments({ path, isRequired, isRaw }: EnvFile, source: Origin) {
+function readAssignments({ path, isRequired, isRaw }: EnvFile, source: DeclarationSite) {
   const absolute = resolvePath(source, path);
   if (!isRequired && !existsSync(absolute)) return [];
 
@@ -144,7 +152,12 @@ function readEnvText(absolute: string, path: string): string {
   }
 }
 
-function interpolateLine(where: string, text: string, lookUp: Scope['lookUp'], { warn }: Origin): Template {
+function interpolateLine(
+  where: string,
+  text: string,
+  lookUp: VariableScope['lookUp'],
+  { warn }: DeclarationSite,
+): Template {
   if (text.includes('\0')) refuse('env_file', `${where}: a variable cannot hold the character NUL`);
 
   const onUnset = (placeholder: string) => {

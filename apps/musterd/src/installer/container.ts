@@ -1,7 +1,7 @@
 /** `musterd container`: the entry point of the container image. */
 import { existsSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
-import { Failure } from '@muster/cli/command-line';
+import { CommandFailure } from '@muster/cli/command-line';
 import {
   checkContainer,
   ensureCertificate,
@@ -10,12 +10,12 @@ import {
   runContainer,
 } from '@muster/server/container';
 import { ctl } from '../client/ctl.ts';
-import { type Command, passArguments } from '../process/command.ts';
+import { type CliCommand, passArguments } from '../process/command.ts';
 import { replaceFile } from './cluster/files.ts';
 
 const gatewayApp = () => import('@muster/gateway-app/container');
 
-const COMMANDS: readonly Command[] = [
+const COMMANDS: readonly CliCommand[] = [
   {
     name: 'etcd',
     summary: 'Runs a member',
@@ -65,6 +65,6 @@ async function ready([role]: readonly string[]): Promise<void> {
   const check = isGateway ? (await gatewayApp()).checkGatewayContainer : checkContainer;
   await check(flagsOfProcess(cmdline)).catch(({ message }: Error) => {
     // `docker inspect` shows it.
-    throw new Failure(`not ready: ${message}`, 1);
+    throw new CommandFailure(`not ready: ${message}`, 1);
   });
 }

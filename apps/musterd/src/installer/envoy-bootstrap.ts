@@ -2,7 +2,7 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { basename } from 'node:path';
-import { Failure, string } from '@muster/cli/command-line';
+import { CommandFailure, string } from '@muster/cli/command-line';
 import { DEFAULT_NAMESPACE } from '@muster/contract';
 import { defineCommand } from '../process/command.ts';
 import { DEFAULT_XDS_URL, findTlsFiles, parseXdsUrl } from './xds-bootstrap.ts';
@@ -26,14 +26,17 @@ export const INIT_ENVOY = defineCommand({
 function initEnvoy(args: readonly string[], listen: string): void {
   const [, v6, v4, listenPort] = /^(?:\[(.+)\]|([^:]+)):(\d{1,5})$/.exec(listen) ?? [];
   if (isIP(v6 ?? v4 ?? '') === 0 || Number(listenPort) > 65_535)
-    throw new Failure(`--listen ${listen}: expected an IP address and a port: --listen ${DEFAULT_LISTEN}`, 2);
+    throw new CommandFailure(
+      `--listen ${listen}: expected an IP address and a port: --listen ${DEFAULT_LISTEN}`,
+      2,
+    );
   const [url = DEFAULT_XDS_URL] = args;
   if (args.length > 1 || url.includes(','))
-    throw new Failure("expected one URL, such as a load balancer's in front of the members", 2);
+    throw new CommandFailure("expected one URL, such as a load balancer's in front of the members", 2);
   const { scheme, address } = parseXdsUrl(url, 'envoy');
   const [host, port] = address.replace(/[[\]]/g, '').split(/:(?=\d+$)/) as [string, string];
   const tls = scheme === 'https' ? `    transport_socket: ${JSON.stringify(describeTls(host))}\n` : '';
-  if (existsSync(FILE)) throw new Failure(`nothing was written: ${FILE} would be overwritten`);
+  if (existsSync(FILE)) throw new CommandFailure(`nothing was written: ${FILE} would be overwritten`);
   // The id names this Envoy among a service's observers.
   const id = JSON.stringify(basename(process.cwd()) || 'envoy');
   const namespace = JSON.stringify(process.env.MUSTER_NAMESPACE || DEFAULT_NAMESPACE);
@@ -64,7 +67,7 @@ Try: curl --proxy ${listen} http://orders.muster/
 function describeTls(host: string): object {
   const { ca_certificate_file: ca, certificate_file: cert, private_key_file: key } = findTlsFiles();
   if (ca === undefined)
-    throw new Failure(
+    throw new CommandFailure(
       "with https, Envoy must know who signed the members' certificates: set MUSTER_CACERT",
       2,
     );

@@ -2,10 +2,10 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { Failure } from '@muster/cli/command-line';
+import { CommandFailure } from '@muster/cli/command-line';
 import { MUSTER_VERSION } from '@muster/server/version';
 import { readJson } from '../client/project.ts';
-import type { Command } from '../process/command.ts';
+import type { CliCommand } from '../process/command.ts';
 import { INIT_CLUSTER } from './cluster/commands.ts';
 import { readExampleEnvironment, readUnit, TARBALL } from './cluster/templates.ts';
 import { INIT_ENVOY } from './envoy-bootstrap.ts';
@@ -88,7 +88,7 @@ export const INIT = {
     INIT_CLUSTER,
     INIT_SERVICE,
     INIT_UP,
-    ...TARGETS.map((target): Command => ({ ...target, arity: [0, 0], run: () => writeTarget(target) })),
+    ...TARGETS.map((target): CliCommand => ({ ...target, arity: [0, 0], run: () => writeTarget(target) })),
     INIT_XDS,
     INIT_ENVOY,
   ],
@@ -98,7 +98,8 @@ function writeTarget(target: Target): void {
   const files = target.files();
   const names = Object.keys(files);
   const there = names.filter((name) => existsSync(name));
-  if (there.length > 0) throw new Failure(`nothing was written: ${there.join(' and ')} would be overwritten`);
+  if (there.length > 0)
+    throw new CommandFailure(`nothing was written: ${there.join(' and ')} would be overwritten`);
   for (const [name, from] of Object.entries(files)) {
     mkdirSync(dirname(name), { recursive: true });
     writeFileSync(name, typeof from === 'string' ? from : rewriteForNpm(readFileSync(from, 'utf8')));

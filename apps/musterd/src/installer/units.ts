@@ -2,12 +2,12 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { basename, dirname, resolve } from 'node:path';
-import { bool, Failure, string } from '@muster/cli/command-line';
+import { bool, CommandFailure, string } from '@muster/cli/command-line';
 import { DEADLINES, type ServiceSpec } from '@muster/supervisor';
 import { findLogicalFolder } from '../application/release-link.ts';
 import { readApplication } from '../definition/file.ts';
 import { parseService, SERVICE_FLAGS, SERVICE_USAGE } from '../definition/flags.ts';
-import type { Command, Invocation } from '../process/command.ts';
+import type { CliCommand, Invocation } from '../process/command.ts';
 
 /** A start gets this long beyond the time after which the program counts as unhealthy, and a stop beyond the supervisor's limits. */
 const SPARE_MS = 30_000;
@@ -40,7 +40,7 @@ type Unit = {
   readonly schedule?: string | undefined;
 };
 
-export const INIT_SERVICE: Command = {
+export const INIT_SERVICE: CliCommand = {
   name: 'service',
   summary: 'Writes a unit for systemd that runs one service under `musterd run`',
   usage: SERVICE_USAGE,
@@ -66,7 +66,7 @@ one serves, and fails if it does not. With --job, a timer starts the unit.`,
   run: writeServiceUnit,
 };
 
-export const INIT_UP: Command = {
+export const INIT_UP: CliCommand = {
   name: 'up',
   summary: "Writes a unit for systemd that runs this folder's muster.yaml, on one small host",
   usage: '[FLAGS]',
@@ -87,17 +87,21 @@ function writeServiceUnit(invocation: Invocation): void {
     flags: { ...flags, directory: undefined },
   });
   const endpoints = process.env.MUSTER_ENDPOINTS;
-  if (!endpoints) throw new Failure('set MUSTER_ENDPOINTS to the registry that the service is to use', 2);
+  if (!endpoints)
+    throw new CommandFailure('set MUSTER_ENDPOINTS to the registry that the service is to use', 2);
   const isTemplate = flags['per-version'] as boolean;
   if (isTemplate && (flags.version || flags.id))
-    throw new Failure(
+    throw new CommandFailure(
       "with --per-version, the unit's name gives the version, and each instance needs its own id: leave out --version and --id",
       2,
     );
 
   if (isTemplate && (flags.job || flags.worker))
-    throw new Failure('--per-version runs two versions side by side, which a job or a worker must not do', 2);
-  if (flags.schedule && spec.kind !== 'job') throw new Failure('--schedule needs --job', 2);
+    throw new CommandFailure(
+      '--per-version runs two versions side by side, which a job or a worker must not do',
+      2,
+    );
+  if (flags.schedule && spec.kind !== 'job') throw new CommandFailure('--schedule needs --job', 2);
 
   const schedule = spec.kind === 'job' ? (flags.schedule as string) || 'daily' : undefined;
   const location = copyVariables('MUSTER_ENDPOINTS', 'MUSTER_NAMESPACE');
@@ -170,7 +174,8 @@ function writeUnit(file: string, unit: Unit): string[] {
 
   const files = [...texts.keys()];
   const there = files.filter((name) => existsSync(name));
-  if (there.length > 0) throw new Failure(`nothing was written: ${there.join(' and ')} would be overwritten`);
+  if (there.length > 0)
+    throw new CommandFailure(`nothing was written: ${there.join(' and ')} would be overwritten`);
   for (const [name, text] of texts) writeFileSync(name, text);
   return files;
 }
@@ -258,6 +263,6 @@ function quote(word: string): string {
 /** Settings that take one path or one name know no quotes. */
 function escapePath(text: string): string {
   if (/[\n\\]/.test(text))
-    throw new Failure(`a unit cannot name ${JSON.stringify(text)}: choose a plainer name`, 2);
+    throw new CommandFailure(`a unit cannot name ${JSON.stringify(text)}: choose a plainer name`, 2);
   return text.replaceAll('%', '%%');
 }

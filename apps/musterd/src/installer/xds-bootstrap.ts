@@ -1,13 +1,13 @@
 /** `musterd init xds`: writes the file that tells gRPC clients where Muster's xDS listener is. */
 import { existsSync, writeFileSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
-import { Failure } from '@muster/cli/command-line';
-import type { Command } from '../process/command.ts';
+import { CommandFailure } from '@muster/cli/command-line';
+import type { CliCommand } from '../process/command.ts';
 
 const FILE = 'xds-bootstrap.json';
 export const DEFAULT_XDS_URL = 'http://127.0.0.1:8502';
 
-export const INIT_XDS: Command = {
+export const INIT_XDS: CliCommand = {
   name: 'xds',
   summary: `Writes ${FILE}, with which gRPC clients dial xds:///orders`,
   usage: '[URL]',
@@ -20,10 +20,13 @@ function initXds(args: readonly string[]): void {
   const [given = DEFAULT_XDS_URL] = args;
   if (args.length > 1 || given.includes(',')) {
     const why = 'a running gRPC client does not move to a second one';
-    throw new Failure(`expected one URL, since ${why}: name a load balancer in front of the members`, 2);
+    throw new CommandFailure(
+      `expected one URL, since ${why}: name a load balancer in front of the members`,
+      2,
+    );
   }
   const { scheme, address } = parseXdsUrl(given, 'xds');
-  if (existsSync(FILE)) throw new Failure(`nothing was written: ${FILE} would be overwritten`);
+  if (existsSync(FILE)) throw new CommandFailure(`nothing was written: ${FILE} would be overwritten`);
   const credentials = scheme === 'https' ? { type: 'tls', config: findTlsFiles() } : { type: 'insecure' };
   const bootstrap = {
     xds_servers: [{ server_uri: address, channel_creds: [credentials], server_features: ['xds_v3'] }],
@@ -42,7 +45,10 @@ export function parseXdsUrl(given: string, target: string): { scheme: string; ad
   const [, scheme = 'http', address] =
     /^(?:(https?):\/\/)?((?:[\w.-]+|\[[\da-f:.]+\]):\d{1,5})\/?$/i.exec(given) ?? [];
   if (address === undefined)
-    throw new Failure(`${given}: expected a URL with a port: musterd init ${target} ${DEFAULT_XDS_URL}`, 2);
+    throw new CommandFailure(
+      `${given}: expected a URL with a port: musterd init ${target} ${DEFAULT_XDS_URL}`,
+      2,
+    );
   return { scheme: scheme.toLowerCase(), address };
 }
 

@@ -2,8 +2,8 @@
 
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { Failure } from '@muster/cli/command-line';
-import { type CommandLine, readCommandLine, scanFlags } from '@muster/server/command-line';
+import { CommandFailure } from '@muster/cli/command-line';
+import { readCommandLine, type ServerCommandLine, scanFlags } from '@muster/server/command-line';
 import { describePortUser, readJson, writeJson } from '../client/project.ts';
 import { freePort } from '../process/ports.ts';
 import { ORIGIN_FIELDS } from '../proxy/options.ts';
@@ -72,7 +72,7 @@ function parseProxyOrigins(text: string): string[] {
   if (accepts(origins)) return origins;
 
   const hint = 'This flag is for the proxy, and --cors is for the registry';
-  throw new Failure(`--allowed-origins: expected ${expected}, got "${text}". ${hint}`, 2);
+  throw new CommandFailure(`--allowed-origins: expected ${expected}, got "${text}". ${hint}`, 2);
 }
 
 /** Separates musterd's own flags from those for the members. All have Go's syntax. */
@@ -87,15 +87,18 @@ export function parseServeOptions(argv: readonly string[]): ServeOptions {
   }
   const { members, port, ephemeral = 'false' } = own;
   if (!/^(true|false)$/.test(ephemeral))
-    throw new Failure(`--ephemeral: expected no value, got "${ephemeral}"`, 2);
+    throw new CommandFailure(`--ephemeral: expected no value, got "${ephemeral}"`, 2);
   if (members !== undefined && !/^[1-9]$/.test(members)) {
-    throw new Failure(
+    throw new CommandFailure(
       `--members: expected a number from 1 to ${MEMBERS_MAX}, such as 3, got "${members}"`,
       2,
     );
   }
   if (port !== undefined && !(/^\d+$/.test(port) && Number(port) > 0 && Number(port) <= PORT_MAX)) {
-    throw new Failure(`--port: expected a number from 1 to ${PORT_MAX}, such as 2400, got "${port}"`, 2);
+    throw new CommandFailure(
+      `--port: expected a number from 1 to ${PORT_MAX}, such as 2400, got "${port}"`,
+      2,
+    );
   }
   const toNumber = (text: string | undefined) => (text === undefined ? undefined : Number(text));
   return {
@@ -113,7 +116,7 @@ export function parseServeOptions(argv: readonly string[]): ServeOptions {
  */
 export async function planCluster(
   options: ServeOptions,
-  line: CommandLine,
+  line: ServerCommandLine,
   directory: string,
   lastPort: number | undefined,
 ): Promise<MemberPlan[]> {
@@ -125,15 +128,16 @@ export async function planCluster(
   const founded = isFounded ? readJson<readonly number[]>(portsFile) : undefined;
   const size = options.members ?? founded?.length ?? 1;
   if (founded !== undefined && founded.length !== size) {
-    throw new Failure(
+    throw new CommandFailure(
       `${data} has the data of ${founded.length === 1 ? 'one member' : `${founded.length} members`}, not of ` +
         `${size}: leave --members out to keep using it, remove the folder to start over, or add --ephemeral`,
     );
   }
   const taken = PER_MEMBER.find((name) => size > 1 && line.given.has(name));
-  if (taken !== undefined) throw new Failure(`--${taken} is set for each member by --members itself`, 2);
+  if (taken !== undefined)
+    throw new CommandFailure(`--${taken} is set for each member by --members itself`, 2);
   if (options.port !== undefined && line.given.has('listen-client-urls')) {
-    throw new Failure('--port and --listen-client-urls both say where to listen: leave one out', 2);
+    throw new CommandFailure('--port and --listen-client-urls both say where to listen: leave one out', 2);
   }
   const ports = await choosePorts(size, founded, options.port, lastPort);
   const cluster = ports.map(({ peer }, i) => `m${i + 1}=http://127.0.0.1:${peer}`).join(',');
@@ -195,17 +199,19 @@ async function choosePorts(
   for (let port = from; found.length < size; port += 2) {
     if (found.length === 0 && chosen !== undefined && port !== chosen) {
       const mend = 'end that one, or choose another port';
-      throw new Failure(`port ${chosen} or ${chosen + 1} is in use by ${describePortUser(chosen)}: ${mend}`);
+      throw new CommandFailure(
+        `port ${chosen} or ${chosen + 1} is in use by ${describePortUser(chosen)}: ${mend}`,
+      );
     }
     if (port > Math.min(from + PORTS_TRIED, PORT_MAX))
-      throw new Failure(`no port from ${from} to ${port} is free`);
+      throw new CommandFailure(`no port from ${from} to ${port} is free`);
     const before = founded?.[found.length];
     const isFree = (await freePort(port)) !== undefined;
     const peer = size > 1 && before !== undefined ? before : port + 1;
     if (!isFree) continue;
     if ((await freePort(peer)) !== undefined) found.push({ client: port, peer });
     else if (peer === before && size > 1)
-      throw new Failure(
+      throw new CommandFailure(
         `port ${peer} is in use by another program, and the other members know m${found.length + 1} by it: end that ` +
           'program, or add --ephemeral for a cluster without the data',
       );

@@ -7,7 +7,7 @@ const CHILD = fileURLToPath(new URL('./member.child.ts', import.meta.url));
 const RESTART_MS = 5_000;
 
 /** One member as a child process. When it dies after it has served, it is started again. */
-export class Member {
+export class MemberProcess {
   readonly plan: MemberPlan;
   readonly #env: NodeJS.ProcessEnv;
   readonly #say: (text: string) => void;

@@ -1,17 +1,17 @@
 /** `musterd ctl snapshot restore` writes a data directory for `musterd server`, which plain `musterd` would pass over. */
 import { globSync, readdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { Failure } from '@muster/cli/command-line';
+import { CommandFailure } from '@muster/cli/command-line';
 import { readJson } from '../client/project.ts';
 
-/** Throws a `Failure` if the working directory has a restored backup that no member has served yet. */
+/** Throws a `CommandFailure` if the working directory has a restored backup that no member has served yet. */
 export function refuseRestoredData(ownData: string): void {
   const identityFile = findRestoredIdentity('.');
   if (identityFile === undefined) return;
 
   const restored = dirname(identityFile);
   const name = readJson<{ readonly name: string }>(identityFile)?.name;
-  throw new Failure(
+  throw new CommandFailure(
     `${restored} holds a restored backup, but musterd keeps its data in ${ownData}: ` +
       `serve the backup with musterd --data-dir ${restored} --name ${name}, or move that folder away`,
   );

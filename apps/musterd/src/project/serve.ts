@@ -3,14 +3,14 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
-import { Failure } from '@muster/cli/command-line';
+import { CommandFailure } from '@muster/cli/command-line';
 import { parseUrlPort } from '@muster/contract';
 import { PROXY_PORT } from '@muster/proxy/port';
 import {
-  type CommandLine,
   readCommandLine,
   refusalText,
   requireNode,
+  type ServerCommandLine,
   StartRefused,
 } from '@muster/server/command-line';
 import { versionText } from '@muster/server/version';
@@ -23,7 +23,7 @@ import {
   type ServeOptions,
   USUAL_PORT,
 } from './cluster-plan.ts';
-import { Member } from './member-process.ts';
+import { MemberProcess } from './member-process.ts';
 import { type LoadProxy, loadOwnProxy, openProjectProxy, type ProjectProxy } from './project-proxy.ts';
 
 const SLOW_START_MS = 10_000;
@@ -54,7 +54,7 @@ export async function startRegistry(argv: readonly string[], host: Host) {
   } catch (error) {
     if (!(error instanceof StartRefused)) throw error;
     const text = error.usage ? describeMisuse(error) : refusalText(error, 'musterd server').trimEnd();
-    throw new Failure(text, error.exitCode);
+    throw new CommandFailure(text, error.exitCode);
   }
 }
 
@@ -66,13 +66,13 @@ function describeMisuse({ message, hint }: StartRefused): string {
 async function startProject(options: ServeOptions, { say, loadProxy }: Host) {
   const { flags, ephemeral, proxyOrigins } = options;
   if (loadProxy && proxyOrigins.length > 0) {
-    throw new Failure(
+    throw new CommandFailure(
       '--allowed-origins is for the proxy, so put it before "--". The registry takes --cors',
       2,
     );
   }
   if (process.env.ETCD_CONFIG_FILE || flags.some((flag) => flag.startsWith('--config-file='))) {
-    throw new Failure('a config file describes a whole member: musterd server --config-file FILE', 2);
+    throw new CommandFailure('a config file describes a whole member: musterd server --config-file FILE', 2);
   }
   const line = readCommandLine(flags, process.env);
   if (line.values.version) return void say(versionText().trimEnd());
@@ -124,12 +124,12 @@ async function startProject(options: ServeOptions, { say, loadProxy }: Host) {
 
 function start(
   plans: readonly MemberPlan[],
-  line: CommandLine,
+  line: ServerCommandLine,
   directory: string,
   isEphemeral: boolean,
   say: Host['say'],
   proxyPort = 0,
-): Member[] {
+): MemberProcess[] {
   // If this process is killed, the members remove the temporary directory.
   const removed = isEphemeral ? { MUSTERD_REMOVE: directory } : {};
   const ensureRandomFile = (name: string): string => {
@@ -149,7 +149,8 @@ function start(
   ];
   const env = { ...MALLOC_SETTINGS, ...process.env, ...removed };
   return plans.map(
-    (plan) => new Member({ ...plan, flags: [...own, ...plan.flags, `--local-proxy=${proxyPort}`] }, env, say),
+    (plan) =>
+      new MemberProcess({ ...plan, flags: [...own, ...plan.flags, `--local-proxy=${proxyPort}`] }, env, say),
   );
 }
 
@@ -157,7 +158,7 @@ function start(
  * Once all members serve, `serving` resolves with the result of `onServing`. If one ends before that, all are stopped. `over` resolves
  * with the exit status.
  */
-function supervise(members: readonly Member[], say: Host['say'], onServing: () => string) {
+function supervise(members: readonly MemberProcess[], say: Host['say'], onServing: () => string) {
   let isStopping = false;
   const slow = setTimeout(() => say(`Not serving yet. The log: ${members[0]?.plan.log}`), SLOW_START_MS);
   const serving = Promise.all(members.map((member) => member.serving)).then((all) => {
@@ -197,9 +198,9 @@ type ProjectState = {
 
 /** The startup message has five lines, plus more for an unusual port or a cluster. */
 function formatBanner(
-  members: readonly Member[],
+  members: readonly MemberProcess[],
   options: ServeOptions,
-  line: CommandLine,
+  line: ServerCommandLine,
   { directory, lastPort, proxyPort }: ProjectState,
 ): string {
   const url = members[0]?.plan.url ?? '';

@@ -4,8 +4,8 @@ import { withBrackets } from '@muster/base';
 import { closeWebSockets, STREAMS_MS } from '@muster/calls';
 import { DEFAULT_FINISH_MS } from '@muster/calls/finish';
 import {
+  CommandFailure,
   createFieldFlags,
-  Failure,
   type Flags,
   groupFlags,
   LANE_FIELD,
@@ -98,7 +98,8 @@ function formatAddress(host: string, port: number): string {
 const say = (text: string) => void process.stderr.write(`musterd: ${text}\n`);
 
 async function runProxy({ args: [word], flags }: Invocation): Promise<void> {
-  if (word) throw new Failure(`expected only flags, got ${word}: did you mean --upstream ${word}=PORT?`, 2);
+  if (word)
+    throw new CommandFailure(`expected only flags, got ${word}: did you mean --upstream ${word}=PORT?`, 2);
 
   const values = readFieldFlags(FIELDS, flags) as Values;
   const lane = resolveLane(values.lane ?? process.env.MUSTER_LANE);
@@ -122,7 +123,7 @@ async function runProxy({ args: [word], flags }: Invocation): Promise<void> {
   } catch (error) {
     await proxy.close(0);
     await muster.close();
-    throw new Failure((error as Error).message);
+    throw new CommandFailure((error as Error).message);
   }
 
   const signal = await stopped;

@@ -3,9 +3,9 @@ import { readFieldFlags } from '@muster/cli/command-line';
 import { isServiceName, parseUrl } from '@muster/contract';
 import type { Fields } from '@muster/services';
 
-export type Upstream = { readonly service: string; readonly port: number };
+type UpstreamPort = { readonly service: string; readonly port: number };
 
-function parseUpstream(text: string): Upstream | undefined {
+function parseUpstream(text: string): UpstreamPort | undefined {
   const [, service = '', port = '0'] = /^([^=]+)(?:=([1-9]\d{0,4}))?$/.exec(text) ?? [];
   return isServiceName(service) && Number(port) <= 65_535 ? { service, port: Number(port) } : undefined;
 }
@@ -55,8 +55,8 @@ export function readAllowedOrigins(flags: Parameters<typeof readFieldFlags>[1]):
   return (readFieldFlags(ORIGIN_FIELDS, flags).allowedOrigins ?? []) as string[];
 }
 
-export const parseUpstreams = (texts: readonly string[] = []): Upstream[] =>
-  texts.map((text) => parseUpstream(text) as Upstream);
+export const parseUpstreams = (texts: readonly string[] = []): UpstreamPort[] =>
+  texts.map((text) => parseUpstream(text) as UpstreamPort);
 
 export function formatUpstreamVariables(service: string, port: number): Record<string, string> {
   const prefix = toPrefix(service);

@@ -1,5 +1,5 @@
 import { orElse, waitAtMost } from '@muster/base';
-import { Failure } from '@muster/cli/command-line';
+import { CommandFailure } from '@muster/cli/command-line';
 import { DEFAULT_NAMESPACE, isLoopback } from '@muster/contract';
 import type { ServiceProxy } from '@muster/proxy';
 import { MusterError } from '@muster/sdk';
@@ -18,7 +18,7 @@ const LOGIN_TIMEOUT_MS = 5_000;
 
 /** What connects one service to the registry and to other services. */
 export type Access = {
-  readonly agent: Agent;
+  readonly agent: SharedClient;
   /** The ports through which the service calls others. */
   readonly ports: ProxyPorts;
   /** Whether the login may register the service. A worker or a job also runs without that permission. */
@@ -40,7 +40,7 @@ export function isOwnRegistryRunning(): boolean {
 }
 
 /** The client and the proxy that the programs with one login share. */
-export class Agent {
+export class SharedClient {
   readonly registry: OpenRegistry;
   /** The proxy, once something has needed it. */
   proxy: ServiceProxy | undefined;
@@ -67,7 +67,7 @@ export class Agent {
     return this.#loadingProxy;
   }
 
-  /** Checks that a service may register, and opens the ports through which it calls others. Rejects with a `Failure`. */
+  /** Checks that a service may register, and opens the ports through which it calls others. Rejects with a `CommandFailure`. */
   async prepare(spec: ServiceSpec): Promise<Access> {
     const isReachable = await this.isRegistryReachable();
     const hasMetOtherRegistry = isReachable && !isOwnRegistryRunning();
@@ -75,13 +75,13 @@ export class Agent {
     if (refusal !== undefined && takesCalls(spec)) {
       // `up` says itself what follows from the refusal.
       const subject = this.#isShared ? spec.name : `${spec.name} was not started, because it`;
-      throw new Failure(`${subject} cannot be registered: ${refusal}`);
+      throw new CommandFailure(`${subject} cannot be registered: ${refusal}`);
     }
 
     const ports = new Map<string, number>();
     for (const { service, port } of spec.upstreams) {
       if (port === spec.port)
-        throw new Failure(`--upstream ${service}: port ${port} is the program's own`, 2);
+        throw new CommandFailure(`--upstream ${service}: port ${port} is the program's own`, 2);
       ports.set(service, await this.#findPort(spec.name, port, service));
     }
     if (spec.setsProxy) ports.set(ALL_SERVICES, await this.#findPort(spec.name, 0));
@@ -128,7 +128,7 @@ export class Agent {
       const proxy = await this.loadProxy();
       return await proxy.listen('127.0.0.1', port, service, this.#isShared ? caller : undefined);
     } catch (error) {
-      throw new Failure((error as Error).message);
+      throw new CommandFailure((error as Error).message);
     }
   }
 

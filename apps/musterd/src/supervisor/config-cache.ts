@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { orElse } from '@muster/base';
 import { DEFAULT_NAMESPACE } from '@muster/contract';
 import { findRegistry } from '@muster/sdk/project';
-import type { ConfigSpec, ConfigValue, Say, ServiceSpec } from '@muster/supervisor';
+import type { ConfigSpec, EntryValue, Say, ServiceSpec } from '@muster/supervisor';
 import { describeForeign, endpoints, Project } from '../client/project.ts';
 import { type Access, isOwnRegistryRunning } from './agent.ts';
 import { findWrittenFormat } from './config-delivery.ts';
@@ -53,7 +53,7 @@ function findProject({ agent: { registry }, hasMetOtherRegistry }: Access): stri
 export class ConfigCache {
   readonly #say: Say;
   /** A disk that cannot be written loses the values only when the process ends. */
-  readonly #saved = new Map<string, ConfigValue>();
+  readonly #saved = new Map<string, EntryValue>();
   #hasWarned = false;
 
   constructor(say: Say) {
@@ -61,11 +61,11 @@ export class ConfigCache {
   }
 
   /** A file that is damaged, or that another user could have written, counts as none. */
-  read(slot: Slot): ConfigValue | undefined {
+  read(slot: Slot): EntryValue | undefined {
     return this.#saved.get(slot.name) ?? orElse(() => readValue(locate(slot)), undefined);
   }
 
-  save(slot: Slot, value: ConfigValue): void {
+  save(slot: Slot, value: EntryValue): void {
     const before = this.#saved.get(slot.name);
     this.#saved.set(slot.name, value);
     if (before && identify(before) === identify(value)) return;
@@ -84,7 +84,7 @@ export class ConfigCache {
 }
 
 /** Each replica and each reconnection brings the same value at another revision, which is not worth a write. */
-const identify = (value: ConfigValue): string => JSON.stringify({ ...value, revision: undefined });
+const identify = (value: EntryValue): string => JSON.stringify({ ...value, revision: undefined });
 
 function prepareProject(project: Project): void {
   project.refuseLinks();
@@ -100,7 +100,7 @@ function locate({ name, project }: Slot): string {
   return join(caches, 'muster', 'config-cache', name);
 }
 
-function readValue(path: string): ConfigValue | undefined {
+function readValue(path: string): EntryValue | undefined {
   const { uid, mode } = lstatSync(path);
   if (uid !== process.getuid?.() || (mode & 0o022) !== 0) return undefined;
 
@@ -109,7 +109,7 @@ function readValue(path: string): ConfigValue | undefined {
 }
 
 /** The content reaches the disk before the name does, so a power cut leaves the old value or the new one. */
-function writeValue(path: string, value: ConfigValue): void {
+function writeValue(path: string, value: EntryValue): void {
   const json = JSON.stringify(value);
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
 

@@ -1,6 +1,8 @@
 /** Runs the `check` or the `reload` command of an entry of `configs`. */
+
+import type { Environment } from '@muster/base';
 import { abridged, printableLines } from '@muster/base';
-import type { Command, Environment, Fault } from '@muster/supervisor';
+import type { Fault, RunningCommand } from '@muster/supervisor';
 import type { LaunchPlan } from './launch.ts';
 import { maskVariables } from './masking.ts';
 import { ProcessGroup, type Streams } from './program.ts';
@@ -23,7 +25,7 @@ export function runConfigCommand(
   name: string,
   plan: LaunchPlan,
   { cwd, folder, masked }: Surroundings,
-): Command {
+): RunningCommand {
   let streams: Streams;
   try {
     streams = openPipedStreams('ignore', () => {});

@@ -2,16 +2,16 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { findUser } from '@muster/cli/process-tree';
-import { ConfigMistake, hideNames, toVariables, writeConfig } from '@muster/configs/values';
+import { ConfigTextError, hideNames, toVariables, writeConfig } from '@muster/configs/values';
 import { type ConfigSelection, decodeBinaryValue, getFormatOfFile } from '@muster/contract';
 import { FieldError } from '@muster/services';
 import type {
-  Command,
   CommandLine,
   ConfigFolder,
   ConfigSpec,
   ConfigValues,
   Fault,
+  RunningCommand,
   ServiceSpec,
 } from '@muster/supervisor';
 import { freePort } from '../process/ports.ts';
@@ -70,7 +70,9 @@ export class ConfigDelivery implements ConfigFolder {
       return undefined;
     } catch (error) {
       const { message } = error as Error;
-      return { reason: error instanceof ConfigMistake ? message : `its files cannot be written: ${message}` };
+      return {
+        reason: error instanceof ConfigTextError ? message : `its files cannot be written: ${message}`,
+      };
     }
   }
 
@@ -113,16 +115,16 @@ export class ConfigDelivery implements ConfigFolder {
     return undefined;
   }
 
-  runCheck(entry: ConfigSpec, command: CommandLine): Command {
+  runCheck(entry: ConfigSpec, command: CommandLine): RunningCommand {
     return this.#runCommand('check', command, this.#describe(entry));
   }
 
   /** Entries may share a command. It runs for each of their changed files, because it may read only `MUSTER_CONFIG_FILE`. */
-  run(command: CommandLine): Command {
+  run(command: CommandLine): RunningCommand {
     const isOwner = ({ reload }: ConfigSpec) =>
       reload && 'command' in reload && String(reload.command) === String(command);
     let isCancelled = false;
-    let running: Command | undefined;
+    let running: RunningCommand | undefined;
 
     const findFault = async (): Promise<Fault | undefined> => {
       for (const entry of this.#changed.filter(isOwner)) {
@@ -164,13 +166,13 @@ export class ConfigDelivery implements ConfigFolder {
     return { ...this.#context, delivered };
   }
 
-  #runReload(entry: ConfigSpec, command: CommandLine): Command {
+  #runReload(entry: ConfigSpec, command: CommandLine): RunningCommand {
     const context = this.#describe(entry);
     const delivered = { ...context.delivered, MUSTER_PID: String(this.pid) };
     return this.#runCommand('reload', command, { ...context, delivered });
   }
 
-  #runCommand(name: string, command: CommandLine, context: LaunchContext): Command {
+  #runCommand(name: string, command: CommandLine, context: LaunchContext): RunningCommand {
     const plan = planLaunch({ ...this.#spec, command }, context);
     const isOwn = ([variable]: [string, unknown]): boolean =>
       variable !== 'PORT' && !Object.hasOwn(context.delivered ?? {}, variable);
@@ -179,15 +181,15 @@ export class ConfigDelivery implements ConfigFolder {
   }
 }
 
-/** Implements `Configs.check`. The values get a folder of their own, so that no running program sees them. */
+/** Implements `LocalConfigs.check`. The values get a folder of their own, so that no running program sees them. */
 export function checkValues(
   spec: ServiceSpec,
   values: ConfigValues,
   describeLaunch: (port: number) => LaunchContext,
-): Command {
+): RunningCommand {
   let isCancelled = false;
   let delivery: ConfigDelivery | undefined;
-  let running: Command | undefined;
+  let running: RunningCommand | undefined;
 
   const findFault = async (): Promise<Fault | undefined> => {
     const port = spec.port ?? (await freePort(0)) ?? 0;
@@ -219,7 +221,7 @@ export function checkValues(
   };
 }
 
-/** Leaves out a value without a text. Throws a `ConfigMistake`, which quotes no value, and no field of a secret. */
+/** Leaves out a value without a text. Throws a `ConfigTextError`, which quotes no value, and no field of a secret. */
 function convertValues(spec: ServiceSpec, values: ConfigValues) {
   const files = new Map<string, string | Uint8Array>();
   const variables = new Map<string, string>();
@@ -237,12 +239,12 @@ function convertValues(spec: ServiceSpec, values: ConfigValues) {
       files.set(target, bytes ?? convert(() => writeConfig(getFormatOfFile(target), text)));
       continue;
     }
-    if (bytes) throw new ConfigMistake(`${source.join()} is a binary file, which needs a target`);
+    if (bytes) throw new ConfigTextError(`${source.join()} is a binary file, which needs a target`);
 
     for (const [name, value] of Object.entries(convert(() => toVariables(text)))) {
       const rival = setters.get(name);
       const shown = isSecret && rival?.isSecret ? 'the same variable' : name;
-      if (rival) throw new ConfigMistake(`${source.join()} and ${rival.source} would both set ${shown}`);
+      if (rival) throw new ConfigTextError(`${source.join()} and ${rival.source} would both set ${shown}`);
       setters.set(name, { source: source.join(), isSecret });
       variables.set(name, value);
     }

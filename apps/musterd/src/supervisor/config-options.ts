@@ -1,6 +1,6 @@
 /** What an entry of `configs` may say, in `muster.yaml` and in the flags of `musterd run`. */
 import { posix } from 'node:path';
-import { Failure } from '@muster/cli/command-line';
+import { CommandFailure } from '@muster/cli/command-line';
 import { isConfigName } from '@muster/contract';
 import { FieldError, type Fields } from '@muster/services';
 import type { CommandLine, ConfigSpec } from '@muster/supervisor';
@@ -37,7 +37,7 @@ export const CONFIG_FIELDS = {
 
 type ConfigFlags = { readonly [Name in keyof typeof CONFIG_FIELDS]?: readonly string[] };
 
-/** Throws a `Failure` for a mistake. */
+/** Throws a `CommandFailure` for a mistake. */
 export function readConfigFlags({ config = [], configCheck, configReload }: ConfigFlags): ConfigSpec[] {
   const entries = config.map((text) => {
     const [names = '', target] = text.split(/=(.*)/s);
@@ -57,7 +57,7 @@ export function readConfigFlags({ config = [], configCheck, configReload }: Conf
     return checkConfigs(written);
   } catch (error) {
     if (!(error instanceof FieldError)) throw error;
-    throw new Failure(
+    throw new CommandFailure(
       `--config${error.field.endsWith('reload') ? '-reload' : ''}: expected ${error.expected}`,
       2,
     );
@@ -67,9 +67,9 @@ export function readConfigFlags({ config = [], configCheck, configReload }: Conf
 /** A flag that is given once holds for all entries. Otherwise each entry has its own, and an empty text stands for none. */
 function shareOut<T>(flag: string, texts: readonly string[] = [], entries: readonly T[]) {
   if (texts.length > 0 && entries.length === 0)
-    throw new Failure(`--${flag} needs --config NAME${flag === 'config-reload' ? '=FILE' : ''}`, 2);
+    throw new CommandFailure(`--${flag} needs --config NAME${flag === 'config-reload' ? '=FILE' : ''}`, 2);
   if (texts.length > 1 && texts.length !== entries.length)
-    throw new Failure(`expected --${flag} once for all files of --config, or once for each`, 2);
+    throw new CommandFailure(`expected --${flag} once for all files of --config, or once for each`, 2);
 
   const findText = (index: number) => (texts[index] ?? texts[0])?.trim();
   return new Map(entries.map((entry, index) => [entry, escapeDollars(findText(index) ?? '') || undefined]));

@@ -12,12 +12,12 @@ import {
   type ConfigAnswer,
   type ConfigSpec,
   type ConfigSubscription,
-  type ConfigValue,
   DEADLINES,
-  type Following,
+  type EntryValue,
+  type FollowOptions,
   type ServiceSpec,
 } from '@muster/supervisor';
-import type { Agent } from './agent.ts';
+import type { SharedClient } from './agent.ts';
 import { findWrittenFormat } from './config-delivery.ts';
 
 /** A rollout waits for a reader for as long as that repeats `checking` or `taking`. */
@@ -25,13 +25,13 @@ const PROGRESS_MS = 1_000;
 const REASON_CHARS_MAX = 500;
 
 /** A value keeps what the SDK knows of it, also in the cache. */
-type Value = ConfigValue & FeedValue;
+type Value = EntryValue & FeedValue;
 
 export class SdkConfigSubscription implements ConfigSubscription {
-  readonly #agent: Agent;
+  readonly #agent: SharedClient;
   readonly #spec: ServiceSpec;
   readonly #entry: ConfigSpec;
-  readonly #following: Following;
+  readonly #following: FollowOptions;
   readonly #closing = new AbortController();
   readonly #progress = setInterval(() => this.#repeatProgress(), PROGRESS_MS).unref();
   /** The latest take and the latest offer, each with its answer. */
@@ -41,7 +41,7 @@ export class SdkConfigSubscription implements ConfigSubscription {
   /** The last promoted value that was taken. */
   #taken: Value | undefined;
 
-  constructor(agent: Agent, spec: ServiceSpec, entry: ConfigSpec, following: Following) {
+  constructor(agent: SharedClient, spec: ServiceSpec, entry: ConfigSpec, following: FollowOptions) {
     this.#agent = agent;
     this.#spec = spec;
     this.#entry = entry;
@@ -53,7 +53,7 @@ export class SdkConfigSubscription implements ConfigSubscription {
     });
   }
 
-  answer(value: ConfigValue, answer: ConfigAnswer): void {
+  answer(value: EntryValue, answer: ConfigAnswer): void {
     const step = Object.values(this.#steps).find((known) => known.value === value);
     if (!step) return;
 
@@ -150,7 +150,7 @@ export class SdkConfigSubscription implements ConfigSubscription {
 }
 
 /** Lists the names of an entry that give its value nothing. An entry without any value says so itself. */
-export function listMissingNames({ source }: ConfigSpec, value: ConfigValue): string[] {
+export function listMissingNames({ source }: ConfigSpec, value: EntryValue): string[] {
   const { text, layers } = value as Value;
   if (text === undefined) return [];
   return source.filter((name) => !layers.some((layer) => layer.name === name));

@@ -1,4 +1,4 @@
-import { Exit, Failure } from '@muster/cli/command-line';
+import { CommandFailure, Exit } from '@muster/cli/command-line';
 import { SupervisorError } from '@muster/supervisor';
 
 const EXIT_CODES: Record<SupervisorError['kind'], number> = {
@@ -10,5 +10,5 @@ const EXIT_CODES: Record<SupervisorError['kind'], number> = {
 /** Gives an error of the supervisor its exit status. Any other error is returned as it is. */
 export function convertToFailure(error: Error): Error {
   if (!(error instanceof SupervisorError)) return error;
-  return new Failure(error.message, error.jobStatus || EXIT_CODES[error.kind]);
+  return new CommandFailure(error.message, error.jobStatus || EXIT_CODES[error.kind]);
 }

@@ -2,19 +2,23 @@
 import { constants } from 'node:os';
 import {
   DEADLINES,
-  type Ending,
+  type ExitStatus,
   type LoneService,
   type MainLoop,
   type Signal,
   type Stop,
 } from '@muster/supervisor';
 import { onStop, watchTerminal } from '../process/stop-signals.ts';
-import type { Agent } from './agent.ts';
+import type { SharedClient } from './agent.ts';
 
 export const say = (text: string) => void process.stderr.write(`musterd: ${text}\n`);
 
 /** Resolves with the program's ending once the service is gone, and the agent is closed. A stop that has cut a connection is no success. */
-export async function awaitEnding(loop: MainLoop, service: LoneService, agent: Agent): Promise<Ending> {
+export async function awaitEnding(
+  loop: MainLoop,
+  service: LoneService,
+  agent: SharedClient,
+): Promise<ExitStatus> {
   await loop.waitUntil(() => service.hasEnded || service.isOverdue);
   if (service.isOverdue) say(`${service.spec.name} has not run, because it has got no usable values in time`);
   service.stop({ cause: 'command' });
@@ -28,7 +32,11 @@ export async function awaitEnding(loop: MainLoop, service: LoneService, agent: A
 }
 
 /** Stops the service at a stop signal, and passes all other signals on to its program. During a replacement, both programs get them. */
-export function passSignals(service: LoneService, agent: Agent, how: Pick<Stop, 'hasSuccessor'> = {}): void {
+export function passSignals(
+  service: LoneService,
+  agent: SharedClient,
+  how: Pick<Stop, 'hasSuccessor'> = {},
+): void {
   // A closed terminal must not crash this process.
   process.stderr.on('error', () => {});
 
@@ -75,7 +83,7 @@ function stop(service: LoneService, how: Stop): void {
   }, noticeMs);
 }
 
-function hurry(service: LoneService, agent: Agent, signal: Signal): void {
+function hurry(service: LoneService, agent: SharedClient, signal: Signal): void {
   service.hurry(signal);
   if (signal !== 'SIGINT') return;
 
@@ -84,7 +92,7 @@ function hurry(service: LoneService, agent: Agent, signal: Signal): void {
 }
 
 /** Exits with the program's status, or by the signal that ended it. */
-export function exitLike({ status, signal, error }: Ending): never {
+export function exitLike({ status, signal, error }: ExitStatus): never {
   if (error) say(error);
   if (signal === undefined) process.exit(status);
 

@@ -4,24 +4,24 @@ import type { CallList } from '@muster/contract';
 import { send } from '@muster/sdk/admin';
 import { instanceIdentity } from '@muster/services';
 import {
-  type Call,
   type ConfigSpec,
   type ConfigSubscription,
-  type Configs,
-  type ConfigValue,
   DEADLINES,
-  type Following,
+  type EntryValue,
+  type FollowOptions,
   type Host,
+  type InstanceListing,
   type Launch,
-  type Listing,
+  type LocalConfigs,
   type Processes,
-  type Registry,
   type RolloutProgress,
   type Say,
+  type ServiceEdge,
   type ServiceSpec,
+  type SupervisorRegistry,
   type Turn,
 } from '@muster/supervisor';
-import type { Access, Agent } from './agent.ts';
+import type { Access, SharedClient } from './agent.ts';
 import { ConfigCache, findSlot } from './config-cache.ts';
 import { ConfigDelivery, checkValues } from './config-delivery.ts';
 import { listMissingNames, SdkConfigSubscription } from './config-subscription.ts';
@@ -40,7 +40,7 @@ const NAME_CHARS_IN_ID = 119;
 /** What differs between `run`, `up` and `exec`. */
 type HostOptions = {
   readonly say: Say;
-  /** Connects a service to the registry. Rejects with a `Failure`. */
+  /** Connects a service to the registry. Rejects with a `CommandFailure`. */
   openAccess(spec: ServiceSpec): Promise<Access>;
   openStreams(spec: ServiceSpec, launch: Launch): Streams;
 };
@@ -68,7 +68,7 @@ export function createHost({ say, openAccess, openStreams }: HostOptions): Host 
   return { say, registry, processes, configs, ports: new MachinePorts(), createId };
 }
 
-function createConfigs(registry: SdkRegistry, say: Say): Configs {
+function createConfigs(registry: SdkRegistry, say: Say): LocalConfigs {
   const cache = new ConfigCache(say);
   const locate = (spec: ServiceSpec, entry: ConfigSpec) => findSlot(registry.getAccess(spec), spec, entry);
 
@@ -94,10 +94,10 @@ function describeLaunch({ agent, ports }: Access, { id, port }: Pick<Launch, 'id
   return { id, port, findPort, env: agent.registry.env };
 }
 
-class SdkRegistry implements Registry {
+class SdkRegistry implements SupervisorRegistry {
   readonly #openAccess: HostOptions['openAccess'];
   readonly #accesses = new WeakMap<ServiceSpec, Access>();
-  readonly #agents = new Set<Agent>();
+  readonly #agents = new Set<SharedClient>();
   readonly #say: Say;
   /** The lines that have been said, which every replica and every change would repeat. */
   readonly #said = new Set<string>();
@@ -137,13 +137,13 @@ class SdkRegistry implements Registry {
     return lease !== undefined;
   }
 
-  createListing(spec: ServiceSpec, id: string): Listing {
+  createListing(spec: ServiceSpec, id: string): InstanceListing {
     return createListing(this.#accesses.get(spec), spec, id);
   }
 
-  async listCalls(): Promise<readonly Call[]> {
+  async listCalls(): Promise<readonly ServiceEdge[]> {
     const options = { timeout: `${DEADLINES.stop.listCallsMs}ms`, retry: false } as const;
-    const list = async ({ registry }: Agent) => {
+    const list = async ({ registry }: SharedClient) => {
       const response = await send<CallList>(registry.muster, { path: '/v1/calls' }, options).catch(
         () => undefined,
       );
@@ -173,8 +173,8 @@ class SdkRegistry implements Registry {
     return rollBack(this.#getClient(spec), spec.name, spec.fields.version, reason);
   }
 
-  followConfig(spec: ServiceSpec, entry: ConfigSpec, following: Following): ConfigSubscription {
-    const onTake = (value: ConfigValue): void => {
+  followConfig(spec: ServiceSpec, entry: ConfigSpec, following: FollowOptions): ConfigSubscription {
+    const onTake = (value: EntryValue): void => {
       for (const name of listMissingNames(entry, value))
         this.#sayOnce(`the configuration ${name} does not exist, so ${spec.key} gets nothing from it`);
       following.onTake(value);

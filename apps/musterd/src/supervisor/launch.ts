@@ -1,16 +1,17 @@
 /** Turns a `ServiceSpec` into the words and the variables with which one instance is started. */
 import { existsSync } from 'node:fs';
+import type { Environment } from '@muster/base';
 import { addProxyVariables } from '@muster/proxy/variables';
-import type { CommandLine, Environment, ServiceSpec } from '@muster/supervisor';
+import type { CommandLine, ServiceSpec } from '@muster/supervisor';
 import { formatUpstreamVariables } from '../proxy/options.ts';
 import {
   createScope,
   expand,
   expandScript,
   fillTemplate,
+  type InstancePorts,
   listVariables,
-  type Ports,
-  type Scope,
+  type VariableScope,
 } from './references.ts';
 
 /** The proxy's port for each called service. The port that leads to any service is under `ALL_SERVICES`. */
@@ -52,7 +53,7 @@ export function planLaunch(spec: ServiceSpec, context: LaunchContext): LaunchPla
 }
 
 /** Throws a `FieldError` for a placeholder that cannot be expanded. Calls `findPort` for each service that any launch may need. */
-export function checkLaunch(spec: ServiceSpec, findPort: Ports['findPort']): void {
+export function checkLaunch(spec: ServiceSpec, findPort: InstancePorts['findPort']): void {
   const context = { id: spec.key, port: 0, findPort, env: spec.env, delivered: imitateDelivery(spec) };
   const rules = { onUnused: (template: string) => fillTemplate('', template, context) };
   expandSpec(spec, context, rules);
@@ -106,7 +107,7 @@ function imitateDelivery(spec: ServiceSpec): Record<string, string> {
 function expandSpec(
   spec: ServiceSpec,
   context: LaunchContext,
-  rules: Omit<Scope, 'lookUp'>,
+  rules: Omit<VariableScope, 'lookUp'>,
   commandField = 'command',
 ): LaunchPlan {
   const { test } = spec.health;
@@ -149,7 +150,7 @@ function listProvidedVariables(
 function addProxyPorts(
   spec: ServiceSpec,
   env: NodeJS.ProcessEnv,
-  findPort: Ports['findPort'],
+  findPort: InstancePorts['findPort'],
 ): NodeJS.ProcessEnv {
   const added = { ...env };
   for (const { service, isListed } of spec.upstreams)
@@ -169,7 +170,7 @@ function expandCommand(
     shell,
     scope,
     ports,
-  }: { readonly shell: readonly string[]; readonly scope: Scope; readonly ports: Ports },
+  }: { readonly shell: readonly string[]; readonly scope: VariableScope; readonly ports: InstancePorts },
 ): readonly string[] {
   if (typeof command !== 'string') return command.map((word) => expand(field, word, scope, ports));
 

@@ -1,30 +1,34 @@
-/** The supervisor's `Listing` on the SDK. An instance has one entry, with one id, from before its start until after its end. */
+/** The supervisor's `InstanceListing` on the SDK. An instance has one entry, with one id, from before its start until after its end. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { CUT_REASON } from '@muster/calls/finish';
-import { type InstancePut, parseSeconds } from '@muster/contract';
+import { type AnswerSource, type InstancePut, parseSeconds } from '@muster/contract';
 import type { Lease, Registration } from '@muster/sdk';
 import { deregisterInstance, getInstance, putInstance, send } from '@muster/sdk/admin';
 import { reportAnswers } from '@muster/sdk/answer-reports';
 import type { InternalRegistration } from '@muster/sdk/core-client';
 import { REGISTRATION_TTL_MS } from '@muster/services';
 import {
-  type AnswerReports,
-  type AnswerSource,
+  type AnswerReporter,
   DEADLINES,
-  type Drain,
-  type Listing,
+  type DrainPolicy,
+  type InstanceListing,
   type ListingState,
   type ServiceSpec,
 } from '@muster/supervisor';
 import { describeRefusal } from '../client/registry-client.ts';
-import type { Access, Agent } from './agent.ts';
+import type { Access, SharedClient } from './agent.ts';
 
 /** The registry refuses a longer reason. */
 const REASON_CHARS_MAX = 500;
 
-const UNLISTED: Listing = { async update() {}, async drain() {}, async announceCut() {}, async close() {} };
+const UNLISTED: InstanceListing = {
+  async update() {},
+  async drain() {},
+  async announceCut() {},
+  async close() {},
+};
 
-export function createListing(access: Access | undefined, spec: ServiceSpec, id: string): Listing {
+export function createListing(access: Access | undefined, spec: ServiceSpec, id: string): InstanceListing {
   if (!access?.mayRegister) return UNLISTED;
   const { agent } = access;
   return spec.kind === 'self-registering'
@@ -36,15 +40,15 @@ export function createListing(access: Access | undefined, spec: ServiceSpec, id:
 type ChangeableRegistration = Registration & Pick<InternalRegistration, 'change'>;
 
 /** The entry of a program that knows nothing of Muster. The SDK keeps it registered through outages. */
-class OwnListing implements Listing {
-  readonly #agent: Agent;
+class OwnListing implements InstanceListing {
+  readonly #agent: SharedClient;
   readonly #spec: ServiceSpec;
   readonly #id: string;
   readonly #ending = new AbortController();
   #registration: Promise<ChangeableRegistration> | undefined;
   #confirmed: Registration | undefined;
 
-  constructor(agent: Agent, spec: ServiceSpec, id: string) {
+  constructor(agent: SharedClient, spec: ServiceSpec, id: string) {
     this.#agent = agent;
     this.#spec = spec;
     this.#id = id;
@@ -69,7 +73,7 @@ class OwnListing implements Listing {
     }
   }
 
-  async drain({ timeoutMs, lingerMs, refusesCalls }: Drain): Promise<void> {
+  async drain({ timeoutMs, lingerMs, refusesCalls }: DrainPolicy): Promise<void> {
     const registration = await this.#stopRegistering();
     if (!registration) return;
     if (refusesCalls) registration.change({ status: 'draining', weight: 0 }).catch(() => {});
@@ -99,7 +103,7 @@ class OwnListing implements Listing {
     await registration?.close();
   }
 
-  reportAnswers(source: AnswerSource): AnswerReports | undefined {
+  reportAnswers(source: AnswerSource): AnswerReporter | undefined {
     return this.#confirmed && reportAnswers(this.#confirmed, source);
   }
 
@@ -137,14 +141,14 @@ class OwnListing implements Listing {
  * The entry of a program that registers itself. The supervisor writes it only before the program runs and after a failure. It does so
  * with single requests, because a registration of the SDK would take the entry back from the program.
  */
-class SharedListing implements Listing {
-  readonly #agent: Agent;
+class SharedListing implements InstanceListing {
+  readonly #agent: SharedClient;
   readonly #spec: ServiceSpec;
   readonly #name: Parameters<typeof putInstance>[0];
   #lease: Lease | undefined;
   #writing: Promise<void> = Promise.resolve();
 
-  constructor(agent: Agent, spec: ServiceSpec, id: string) {
+  constructor(agent: SharedClient, spec: ServiceSpec, id: string) {
     this.#agent = agent;
     this.#spec = spec;
     this.#name = { service: spec.name, id, lane: spec.fields.lane };

@@ -1,6 +1,6 @@
 /** Keeps the variables of a service out of output that others will read. Any of them may hold a password. */
 import querystring from 'node:querystring';
-import type { Environment } from '@muster/supervisor';
+import type { Environment } from '@muster/base';
 
 /** A shorter text is no password, and would hide parts of ordinary words. */
 const SECRET_CHARS_MIN = 4;

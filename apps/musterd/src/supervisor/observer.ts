@@ -1,6 +1,12 @@
-/** The supervisor's `Observer` for a real program. */
+/** The supervisor's `UsageObserver` for a real program. */
 import { fetchPage, type ProbeTarget } from '@muster/probes';
-import { DEADLINES, type Observer, type Scrape, type ServiceSpec, type SocketUse } from '@muster/supervisor';
+import {
+  DEADLINES,
+  type Scrape,
+  type ServiceSpec,
+  type SocketUse,
+  type UsageObserver,
+} from '@muster/supervisor';
 import { readCounters } from './request-counters.ts';
 import { listSocketUses } from './sockets.ts';
 
@@ -14,7 +20,7 @@ const METRICS = /^\s*(?:$|# (?:HELP|TYPE) |[A-Za-z_][\w:]*(?:\{| [\d.]+\n))/;
 
 const FAILED: Scrape = { counters: undefined, lacksMetrics: false };
 
-export class ProgramObserver implements Observer {
+export class ProgramObserver implements UsageObserver {
   readonly #spec: ServiceSpec;
   readonly #port: number;
   readonly #findTarget: (timeoutMs: number) => Promise<ProbeTarget>;

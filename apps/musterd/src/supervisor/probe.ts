@@ -1,4 +1,4 @@
-/** The supervisor's `Probe` for a real program. */
+/** The supervisor's `InstanceProbe` for a real program. */
 import { networkInterfaces } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { withBrackets, withoutBrackets } from '@muster/base';
@@ -12,9 +12,9 @@ import {
   adviseKinds,
   type CheckResult,
   DEADLINES,
+  type InstanceProbe,
   type Launch,
   type Location,
-  type Probe,
   type Say,
   type ServiceSpec,
   speaksHttp,
@@ -22,7 +22,7 @@ import {
 } from '@muster/supervisor';
 import { describeForeign, endpoints } from '../client/project.ts';
 import { answers } from '../process/ports.ts';
-import type { Agent } from './agent.ts';
+import type { SharedClient } from './agent.ts';
 import { runCheckCommand } from './check-command.ts';
 import type { LaunchPlan } from './launch.ts';
 import type { ProcessGroup } from './program.ts';
@@ -40,9 +40,9 @@ type Subject = {
   hasSecret(): boolean;
 };
 
-export class ProgramProbe implements Probe {
+export class ProgramProbe implements InstanceProbe {
   readonly #subject: Subject;
-  readonly #agent: Agent;
+  readonly #agent: SharedClient;
   readonly #say: Say;
   readonly #closing = new AbortController();
   readonly #checkPort: () => Promise<CheckResult>;
@@ -55,7 +55,7 @@ export class ProgramProbe implements Probe {
   #ownUrl: URL | undefined;
   #isPortForeign = false;
 
-  constructor(subject: Subject, agent: Agent, say: Say) {
+  constructor(subject: Subject, agent: SharedClient, say: Say) {
     this.#subject = subject;
     this.#agent = agent;
     this.#say = say;

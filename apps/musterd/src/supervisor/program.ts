@@ -1,11 +1,10 @@
 import type { ChildProcess, SpawnOptions, StdioOptions } from 'node:child_process';
-import { orElse } from '@muster/base';
+import { type Environment, orElse } from '@muster/base';
 import { areForeign, isDefunct } from '@muster/cli/process-tree';
 import { WatchedProgram } from '@muster/cli/watchdog';
 import {
   DEADLINES,
-  type Ending,
-  type Environment,
+  type ExitStatus,
   type Fault,
   type GroupState,
   type Program,
@@ -25,7 +24,7 @@ export type Streams = {
 
 /** A program and its children in their own process group, which the terminal's Ctrl-C does not reach. */
 export class ProcessGroup implements Program {
-  readonly #exit = Promise.withResolvers<Ending>();
+  readonly #exit = Promise.withResolvers<ExitStatus>();
   readonly exited = this.#exit.promise;
   readonly #process: ChildProcess | undefined;
   readonly #streams: Streams;
@@ -111,7 +110,7 @@ function signalProcessGroup(group: number | undefined, signal: Signal | 0): bool
 }
 
 /** The statuses are those of a shell. */
-export function describeFailedStart(file: string, { code, message }: NodeJS.ErrnoException): Ending {
+export function describeFailedStart(file: string, { code, message }: NodeJS.ErrnoException): ExitStatus {
   if (code === 'ENOENT') return { status: 127, error: `cannot run ${file}: there is no such program` };
   return { status: 126, error: `cannot run ${file}: ${message}` };
 }

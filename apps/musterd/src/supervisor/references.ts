@@ -23,7 +23,7 @@ const ATTRIBUTES = new Map<string, (port: number) => string>([
 ]);
 
 /** The variables that a text can use. */
-export type Scope = {
+export type VariableScope = {
   /** Returns `undefined` for a variable that is not set. */
   lookUp(name: string): Template | undefined;
   /** Is told of a variable that has neither a value nor a default, which then counts as empty. By default that is a mistake. */
@@ -35,7 +35,7 @@ export type Scope = {
 };
 
 /** The ports of one instance. */
-export type Ports = {
+export type InstancePorts = {
   /** The port on which the program is to listen. */
   readonly port: number;
   /** Returns the proxy's port for a service. */
@@ -43,17 +43,17 @@ export type Ports = {
 };
 
 /** Takes both steps. Without `ports`, a text that needs them is refused. Throws a `FieldError` for `field`. */
-export function expand(field: string, text: string, scope: Scope, ports?: Ports): string {
+export function expand(field: string, text: string, scope: VariableScope, ports?: InstancePorts): string {
   return fillTemplate(field, interpolate(field, text, scope), ports);
 }
 
 /** Throws a `FieldError` for `field` if a placeholder is malformed, or a variable is missing. The error shows no value. */
-export function interpolate(field: string, text: string, scope: Scope): Template {
+export function interpolate(field: string, text: string, scope: VariableScope): Template {
   const replace = () => replacePlaceholders(field, text, scope);
   return scope.isLenient ? orElse(replace, escapeDollars(text)) : replace();
 }
 
-function replacePlaceholders(field: string, text: string, scope: Scope): Template {
+function replacePlaceholders(field: string, text: string, scope: VariableScope): Template {
   let template = '';
   let rest = text;
   for (let start = rest.indexOf('$'); start >= 0; start = rest.indexOf('$')) {
@@ -82,7 +82,7 @@ function readPlaceholder(field: string, text: string): string {
   return longest;
 }
 
-function replacePlaceholder(field: string, placeholder: string, scope: Scope): Template {
+function replacePlaceholder(field: string, placeholder: string, scope: VariableScope): Template {
   if (placeholder === '$' || placeholder === '$$') return '$$';
   if (parseReference(field, placeholder)) return placeholder;
 
@@ -100,7 +100,7 @@ function replacePlaceholder(field: string, placeholder: string, scope: Scope): T
   return value ?? '';
 }
 
-function reportUnset(field: string, placeholder: string, { onUnset }: Scope): void {
+function reportUnset(field: string, placeholder: string, { onUnset }: VariableScope): void {
   const remedy = `set it, give it a default as in \${NAME:-default}, or write $$ for a dollar sign`;
   if (!onUnset) throw new FieldError(field, `a variable that is set, got ${placeholder}: ${remedy}`);
   onUnset(placeholder);
@@ -109,7 +109,7 @@ function reportUnset(field: string, placeholder: string, { onUnset }: Scope): vo
 function applyOperator(
   field: string,
   { name, operator, operand }: Record<'name' | 'operator' | 'operand', string>,
-  scope: Scope,
+  scope: VariableScope,
 ): Template {
   const value = scope.lookUp(name);
   const isMissing = operator.startsWith(':') ? !value : value === undefined;
@@ -145,7 +145,7 @@ function parseReference(field: string, placeholder: string) {
 }
 
 /** Throws a `FieldError` for `field` if the template needs `ports`, and there are none. */
-export function fillTemplate(field: string, template: Template, ports?: Ports): string {
+export function fillTemplate(field: string, template: Template, ports?: InstancePorts): string {
   return template.replace(/\$\$|\$\{[^}]*\}/g, (placeholder) => {
     if (placeholder === '$$') return '$';
     if (!ports)
@@ -157,7 +157,7 @@ export function fillTemplate(field: string, template: Template, ports?: Ports): 
 }
 
 /** Replaces only `$$` and the references, because the shell expands the variables itself. */
-export function expandScript(field: string, script: string, { findPort }: Ports): string {
+export function expandScript(field: string, script: string, { findPort }: InstancePorts): string {
   return script.replace(/\$\$|\$\{[\w.-]+\}/g, (placeholder) => {
     if (placeholder === '$$') return '$';
 
@@ -176,7 +176,7 @@ export function listVariables(text: string): string[] {
 export function createScope(
   env: NodeJS.ProcessEnv,
   defaults: Readonly<Record<string, Template>> = {},
-): Scope {
+): VariableScope {
   return {
     lookUp(name) {
       const value = env[name];

@@ -5,15 +5,15 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import type { Counters } from '@muster/supervisor';
+import type { ProcessCounters } from '@muster/supervisor';
 import { readCounters } from './request-counters.ts';
 
-function read(exporter: string, probePaths: readonly string[] = []): Counters | undefined {
+function read(exporter: string, probePaths: readonly string[] = []): ProcessCounters | undefined {
   const text = readFileSync(new URL(`../../test/scrapes/${exporter}.prom`, import.meta.url), 'utf8');
   return readCounters(text, probePaths);
 }
 
-function listStatuses(counters: Counters | undefined): object | undefined {
+function listStatuses(counters: ProcessCounters | undefined): object | undefined {
   return counters && Object.fromEntries([...counters.served].map(([name, { statuses }]) => [name, statuses]));
 }
 

@@ -1,7 +1,7 @@
 /** Finds the counter of a program's answers among its Prometheus metrics. `test/tools/foreign/metrics` has a program for each exporter. */
 import { orElse } from '@muster/base';
 import { isCheck, toTemplate } from '@muster/calls/operation';
-import type { Counters } from '@muster/supervisor';
+import type { ProcessCounters } from '@muster/supervisor';
 import parse from 'parse-prometheus-text-format';
 
 type Labels = Readonly<Record<string, string>>;
@@ -71,7 +71,7 @@ class Page {
 type Family = { readonly counter: string; readonly histogram: string; readonly samples: readonly Sample[] };
 
 /** Returns `undefined` unless a metric counts the answers by status. Answers at `probePaths` are no business. */
-export function readCounters(text: string, probePaths: readonly string[]): Counters | undefined {
+export function readCounters(text: string, probePaths: readonly string[]): ProcessCounters | undefined {
   const page = new Page(text);
   const family = chooseFamily(page);
   if (!family) return undefined;

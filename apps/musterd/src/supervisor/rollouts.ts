@@ -1,5 +1,5 @@
 /** What `run`, `up` and `restart` ask the registry about the versions of a service. */
-import { Failure } from '@muster/cli/command-line';
+import { CommandFailure } from '@muster/cli/command-line';
 import type { Rollout } from '@muster/contract';
 import type { Client, MusterError } from '@muster/sdk';
 import { getRollout, listInstances, patchRollout, send } from '@muster/sdk/admin';
@@ -8,7 +8,7 @@ import type { RolloutProgress } from '@muster/supervisor';
 
 const BRIEFLY = { timeout: '10s' } as const;
 
-/** Resolves with `undefined` if the service has had no rollout that the login can see. Rejects with a `Failure` if the registry does not answer. */
+/** Resolves with `undefined` if the service has had no rollout that the login can see. Rejects with a `CommandFailure` if the registry does not answer. */
 export async function readRollout(muster: Client, service: string): Promise<Rollout | undefined> {
   try {
     const { body } = await send(muster, getRollout({ service }), BRIEFLY);
@@ -16,7 +16,7 @@ export async function readRollout(muster: Client, service: string): Promise<Roll
   } catch (error) {
     const { status, message } = error as MusterError;
     if (status === 401 || status === 403 || status === 404) return undefined;
-    throw new Failure(`cannot find out whether ${service} has a rollout: ${message}`);
+    throw new CommandFailure(`cannot find out whether ${service} has a rollout: ${message}`);
   }
 }
 

@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { createReadStream } from 'node:fs';
 import { promisify } from 'node:util';
-import type { Connection, Ports, PortUsage, SocketUse } from '@muster/supervisor';
+import type { PortConnection, Ports, PortUsage, SocketUse } from '@muster/supervisor';
 import { answers, freePort } from '../process/ports.ts';
 
 const SS_TIMEOUT_MS = 1_000;
@@ -110,7 +110,7 @@ async function listConnections(port: number): Promise<string[] | undefined> {
   return listing?.stdout.match(/.+/g) ?? undefined;
 }
 
-function parseConnection(row: string): Connection {
+function parseConnection(row: string): PortConnection {
   const [state, , unsentBytes] = row.split(/\s+/);
   const read = (name: string) => readField(row, name);
   const sinceSentMs = read('lastsnd');

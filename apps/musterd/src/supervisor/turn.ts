@@ -6,7 +6,7 @@ import { DEFAULT_NAMESPACE } from '@muster/contract';
 import type { Client, Lock, MusterError } from '@muster/sdk';
 import { servicesPrefix, toLaneNamespace } from '@muster/services';
 import { DEADLINES, type FailedAttempt, type ServiceSpec, type Turn } from '@muster/supervisor';
-import type { Agent } from './agent.ts';
+import type { SharedClient } from './agent.ts';
 
 /** The record of a failure outlasts its process, which the failure may have ended. */
 const FAILURE_TTL = '1h';
@@ -18,7 +18,7 @@ export class LockTurn implements Turn {
   readonly #ending = new AbortController();
   #lock: Lock | undefined;
 
-  constructor({ registry }: Agent, { name, fields }: ServiceSpec) {
+  constructor({ registry }: SharedClient, { name, fields }: ServiceSpec) {
     const namespace = toLaneNamespace(registry.env.MUSTER_NAMESPACE || DEFAULT_NAMESPACE, fields.lane);
     this.#muster = registry.muster;
     this.#prefix = servicesPrefix(namespace, name);

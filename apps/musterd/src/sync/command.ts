@@ -1,32 +1,32 @@
 /** `musterd sync`: imports instances from Kubernetes or from another cluster. docs/reference/sync.md has its rules. */
 import { printable, sleep } from '@muster/base';
-import { createFieldFlags, Failure, readFieldFlags } from '@muster/cli/command-line';
+import { CommandFailure, createFieldFlags, readFieldFlags } from '@muster/cli/command-line';
 import { DEFAULT_NAMESPACE, isOriginName, ORIGIN_SOURCES, type Origin } from '@muster/contract';
 import { type Lock, MusterError, rawCodec } from '@muster/sdk';
 import { getSyncStatus, send } from '@muster/sdk/admin';
 import { nodeClock } from '@muster/sdk/subscription';
-import { checkValues, type Field, NAME_FIELDS, servicesPrefix, toOriginKey } from '@muster/services';
+import { checkValues, type InstanceField, NAME_FIELDS, servicesPrefix, toOriginKey } from '@muster/services';
 import {
   describeRefusal,
   formatClientName,
   openRegistry,
   REGISTRY_FLAGS,
 } from '../client/registry-client.ts';
-import type { Command } from '../process/command.ts';
+import type { CliCommand } from '../process/command.ts';
 import { onStop } from '../process/stop-signals.ts';
 import { Copies, joinWrites, TXN } from './copies.ts';
 import { importWhileLeading } from './importer.ts';
 import { CLUSTER } from './sources/cluster.ts';
 import { KUBERNETES } from './sources/kubernetes/index.ts';
-import type { Invocation, Source, SourceCommand } from './sources/source.ts';
+import type { ImportSource, SourceCommand, SourceInvocation } from './sources/source.ts';
 
 /** After a crash of the elected importer, its work rests for this long. */
 const TTL = '5s';
 const RETRY_MS = 1000;
 
-type Subcommand = Omit<SourceCommand, 'open'> & { run(invocation: Invocation): Promise<void> };
+type Subcommand = Omit<SourceCommand, 'open'> & { run(invocation: SourceInvocation): Promise<void> };
 
-const NAME: Field = {
+const NAME: InstanceField = {
   type: 'text',
   expected: 'up to 63 lowercase letters, digits and inner hyphens, such as eu, and not local',
   accepts: isOriginName,
@@ -69,7 +69,7 @@ export const SYNC = {
     'musterd sync kubernetes --kube-namespace shop',
     'musterd sync cluster --from https://eu.example:2379 --name eu',
   ],
-  children: Object.entries(SUBCOMMANDS).map(([word, subcommand]): Command => {
+  children: Object.entries(SUBCOMMANDS).map(([word, subcommand]): CliCommand => {
     const fields = { ...subcommand.fields, namespace: NAME_FIELDS.namespace };
     return {
       ...subcommand,
@@ -77,9 +77,9 @@ export const SYNC = {
       arity: word === 'remove' ? [1, 1] : [0, 0],
       flags: { ...createFieldFlags(fields, { hasVariables: false }), ...REGISTRY_FLAGS },
       run({ args: [name], flags }) {
-        const values: Invocation['values'] = { name, ...readFieldFlags(fields, flags) };
+        const values: SourceInvocation['values'] = { name, ...readFieldFlags(fields, flags) };
         if (subcommand.required?.some((field) => !values[field]))
-          throw new Failure(`expected musterd sync ${word} ${subcommand.usage}`, 2);
+          throw new CommandFailure(`expected musterd sync ${word} ${subcommand.usage}`, 2);
         return runSubcommand(subcommand, flags, values);
       },
     };
@@ -89,7 +89,7 @@ export const SYNC = {
 async function runSubcommand(
   subcommand: Subcommand,
   flags: object,
-  values: Invocation['values'],
+  values: SourceInvocation['values'],
 ): Promise<void> {
   checkValues({ name: NAME }, values);
   const ns = (values.namespace as string) || process.env.MUSTER_NAMESPACE || DEFAULT_NAMESPACE;
@@ -97,7 +97,7 @@ async function runSubcommand(
   try {
     await subcommand.run({ muster, ns, values });
   } catch (error) {
-    throw error instanceof MusterError ? new Failure(await explain(error)) : error;
+    throw error instanceof MusterError ? new CommandFailure(await explain(error)) : error;
   } finally {
     await muster.close();
   }
@@ -110,9 +110,9 @@ async function explain(error: MusterError): Promise<string> {
 
 /** Stands for election until the process is told to stop. */
 async function runImporter(
-  { muster, ns, values }: Invocation,
+  { muster, ns, values }: SourceInvocation,
   kind: Origin['source'],
-  source: Source,
+  source: ImportSource,
 ): Promise<void> {
   const name = String(values.name ?? kind);
   const stopped = new AbortController();
@@ -141,7 +141,7 @@ async function runImporter(
   }
 }
 
-async function printStatus({ muster, ns }: Invocation): Promise<void> {
+async function printStatus({ muster, ns }: SourceInvocation): Promise<void> {
   const { origins } = (await send(muster, getSyncStatus())).body;
   for (const { name, state, since, reason } of origins)
     console.log(printable(`${name}: ${state} since ${since}${reason ? `: ${reason}` : ''}`));
@@ -149,12 +149,12 @@ async function printStatus({ muster, ns }: Invocation): Promise<void> {
   if (origins.some(({ state }) => state !== 'synced')) process.exitCode = 1;
 }
 
-async function remove({ muster, ns, values }: Invocation): Promise<void> {
+async function remove({ muster, ns, values }: SourceInvocation): Promise<void> {
   const name = values.name as string;
   const key = toOriginKey(ns, name);
   const running = await muster.kv.get(`${key}.running`);
   if (running?.value.includes('"state":"synced"'))
-    throw new Failure(
+    throw new CommandFailure(
       `${name} is in sync, so its instances would come back at once: stop its importers first`,
     );
   const copies = new Copies({ ns, name });
@@ -162,10 +162,12 @@ async function remove({ muster, ns, values }: Invocation): Promise<void> {
     copies.update(entry.key, entry);
   const writes = [...copies.own].flatMap((ownKey) => copies.planDelete(ownKey) ?? []);
   if (writes.length === 0 && !(await muster.kv.get(key)))
-    throw new Failure(`the namespace ${ns} has no origin ${name}: \`musterd sync status\` lists them`);
+    throw new CommandFailure(`the namespace ${ns} has no origin ${name}: \`musterd sync status\` lists them`);
   if (!running) writes.push({ if: [], then: [{ delete: { key } }] });
   while (writes.length > 0)
     if (!(await muster.kv.txn(joinWrites(writes.splice(0, TXN.writes)))).succeeded)
-      throw new Failure(`instances of ${name} have changed meanwhile, so some are left: repeat the command`);
+      throw new CommandFailure(
+        `instances of ${name} have changed meanwhile, so some are left: repeat the command`,
+      );
   console.log(`Removed the instances of ${name}: ${copies.own.size}`);
 }

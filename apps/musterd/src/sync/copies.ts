@@ -19,7 +19,7 @@ const ID_CHARS_MAX = 128;
 export const TXN = { writes: 60, chars: 128 * 1024 };
 
 export type OriginId = { readonly ns: string; readonly name: string };
-export type Write = Required<Pick<Txn, 'if' | 'then'>>;
+export type CopyWrite = Required<Pick<Txn, 'if' | 'then'>>;
 
 const toBytes = (value: RawValue) => (typeof value === 'string' ? utf8(value) : value);
 
@@ -79,7 +79,7 @@ export class Copies {
   }
 
   /** Returns what stores a document with the operator's override, unless that would change nothing. */
-  planPut(key: string, wanted: StoredInstance): Write | undefined {
+  planPut(key: string, wanted: StoredInstance): CopyWrite | undefined {
     const [entry, override] = [key, key + OVERRIDE_SUFFIX].map((entryKey) => this.#entries.get(entryKey));
     const before = entry && decodeStored(toBytes(entry.value));
     const value = JSON.stringify({
@@ -93,12 +93,12 @@ export class Copies {
     return { if: [key, key + OVERRIDE_SUFFIX].map(this.#compare), then: [{ put: { key, value } }] };
   }
 
-  planDelete(key: string): Write | undefined {
+  planDelete(key: string): CopyWrite | undefined {
     return this.own.has(key) ? { if: [this.#compare(key)], then: [{ delete: { key } }] } : undefined;
   }
 
   /** A full registry cannot store that an instance wants no more calls, but it can delete the copy. */
-  planDeleteIfLeaving(key: string, wanted: StoredInstance): Write | undefined {
+  planDeleteIfLeaving(key: string, wanted: StoredInstance): CopyWrite | undefined {
     const before = decodeStored(toBytes(this.#entries.get(key)?.value ?? ''));
     return before && wantsCalls(before) && !wantsCalls(wanted) ? this.planDelete(key) : undefined;
   }
@@ -106,7 +106,7 @@ export class Copies {
   readonly #compare = (key: string) => ({ key, modRevision: this.#entries.get(key)?.modRevision ?? 0 });
 }
 
-export const joinWrites = (writes: readonly Write[]): Write => ({
+export const joinWrites = (writes: readonly CopyWrite[]): CopyWrite => ({
   if: writes.flatMap((write) => write.if),
   then: writes.flatMap((write) => write.then),
 });

@@ -16,8 +16,8 @@ import {
   servicesPrefix,
   toOriginKey,
 } from '@muster/services';
-import { Copies, joinWrites, type OriginId, TXN, type Write } from './copies.ts';
-import type { Sink, Source, SourceInstance } from './sources/source.ts';
+import { Copies, type CopyWrite, joinWrites, type OriginId, TXN } from './copies.ts';
+import type { ImportSource, Sink, SourceInstance } from './sources/source.ts';
 
 /** A shorter outage of the source, such as the restart of one of its servers, is not reported. */
 const QUIET_MS = 2000;
@@ -29,7 +29,7 @@ const WARNINGS_MAX = 100_000;
 type ImporterOptions = OriginId & {
   readonly muster: Client;
   readonly kind: Origin['source'];
-  readonly source: Source;
+  readonly source: ImportSource;
   readonly say: (text: string) => void;
   readonly signal: AbortSignal;
 };
@@ -248,7 +248,7 @@ class Importer implements Sink {
     else if (this.#wanted.size > 0) this.#grace = setTimeout(believe, REGISTRATION_TTL_MS);
   }
 
-  #plan(key: string): Write | undefined {
+  #plan(key: string): CopyWrite | undefined {
     const waiting = this.#denied.get(instanceOfKey(key)?.service);
     if (waiting) return void waiting.add(key);
     const wanted = this.#wanted.get(key);
@@ -263,7 +263,7 @@ class Importer implements Sink {
 
   /** Writes one transaction, and returns the index of the first key that remains. */
   async #writeSome(keys: readonly string[], from: number): Promise<number> {
-    const writes: Write[] = [];
+    const writes: CopyWrite[] = [];
     let at = from;
     for (let chars = 0; at < keys.length && writes.length < this.#writesMax && chars < TXN.chars;) {
       const write = this.#plan(keys[at++] as string);
@@ -288,7 +288,7 @@ class Importer implements Sink {
   }
 
   /** A refused transaction does not say which key was refused, so this tries one write of each service alone. */
-  async #skipDenied(writes: readonly Write[]): Promise<void> {
+  async #skipDenied(writes: readonly CopyWrite[]): Promise<void> {
     const samples = new Map(writes.map((write) => [instanceOfKey(Object(write.if[0]).key)?.service, write]));
     const tries = [...samples].map(([service, write]) =>
       this.#commit([write]).catch((error) => {
@@ -305,7 +305,7 @@ class Importer implements Sink {
   }
 
   /** Resolves with the new revision, or with `undefined` when it is time to plan again. */
-  async #commit(writes: readonly Write[]): Promise<number | undefined> {
+  async #commit(writes: readonly CopyWrite[]): Promise<number | undefined> {
     const { muster, ns, name } = this.#options;
     const { signal } = this.#ended;
     const { epoch } = this.#position;

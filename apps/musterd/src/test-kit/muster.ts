@@ -1,6 +1,6 @@
 import { type Client, connect, type Duration, type InstanceDescription } from '@muster/sdk';
 import { type Handler, StandIn } from './stand-in.ts';
-import { call, enterThread, leaveThread, type Method } from './thread.ts';
+import { call, enterThread, leaveThread, type ThreadMethod } from './thread.ts';
 
 /** Describes an instance. It needs at least `url`, or `address` and `port`. */
 export type TestInstance = InstanceDescription & {
@@ -124,7 +124,7 @@ export class Muster implements AsyncDisposable {
   }
 
   /** Runs calls one at a time, in order. */
-  async #call(method: Method, ...args: readonly unknown[]): Promise<void> {
+  async #call(method: ThreadMethod, ...args: readonly unknown[]): Promise<void> {
     const answer = this.#last.then(() => call(this.#member, method, ...args));
     this.#last = answer.catch(() => {});
     await answer;

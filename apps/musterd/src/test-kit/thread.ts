@@ -6,14 +6,14 @@ import { clearTimeout, setTimeout } from 'node:timers';
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
 import type { TestMember } from '@muster/server/test-member';
 
-export type Method = 'start' | Exclude<keyof TestMember, 'url'>;
-export type Question = {
+export type ThreadMethod = 'start' | Exclude<keyof TestMember, 'url'>;
+export type ThreadRequest = {
   readonly member: number;
-  readonly method: Method;
+  readonly method: ThreadMethod;
   readonly args: readonly unknown[];
   readonly answerTo: MessagePort;
 };
-export type Answer = { readonly result: unknown } | { readonly failure: string };
+export type ThreadReply = { readonly result: unknown } | { readonly failure: string };
 
 /** How long an idle thread is kept for the next test. */
 const IDLE_MS = 5000;
@@ -24,14 +24,18 @@ let members = 0;
 let idle: NodeJS.Timeout | undefined;
 
 /** Calls a member's method in the thread. The process stays alive until the response arrives. */
-export async function call(member: number, method: Method, ...args: readonly unknown[]): Promise<unknown> {
+export async function call(
+  member: number,
+  method: ThreadMethod,
+  ...args: readonly unknown[]
+): Promise<unknown> {
   if (thread === undefined) throw new Error(`${method}: ${ENDED}`);
   const { port1: port, port2: answerTo } = new MessageChannel();
-  const answered = new Promise<Answer>((resolve, reject) => {
+  const answered = new Promise<ThreadReply>((resolve, reject) => {
     port.once('message', resolve);
     port.once('close', () => reject(new Error(`${method}: ${ENDED}`)));
   });
-  const question: Question = { member, method, args, answerTo };
+  const question: ThreadRequest = { member, method, args, answerTo };
   try {
     thread.postMessage(question, [answerTo]);
     const answer = await answered;

@@ -2,7 +2,7 @@ import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Log, orElse, utf8Text } from '@muster/base';
 import { ACCESS_ROLE, decodeAccess, NO_ACCESS, REVOKED_ROLE } from '@muster/contract';
-import type { Accounts, KeyOptions } from '@muster/gateway';
+import type { Accounts, IssuerKeyOptions } from '@muster/gateway';
 import type { LocalApi, Member } from '@muster/member';
 
 /** A member calls in a user's name as it does for a certificate over gRPC, so the store makes all the checks. */
@@ -33,7 +33,7 @@ export function createMemberAccounts(member: Member, api: LocalApi): Accounts {
 }
 
 /** Keeps the issuers' public keys in the data directory, so that a restart during an issuer's outage ends no login. */
-export function openKeyStore(dataDir: string, log: Log<'warn'>): NonNullable<KeyOptions['keyStore']> {
+export function openKeyStore(dataDir: string, log: Log<'warn'>): NonNullable<IssuerKeyOptions['keyStore']> {
   const file = join(dataDir, 'issuer-keys.json');
   const read = () => orElse(() => ({ ...JSON.parse(readFileSync(file, 'utf8')) }), {});
   return {

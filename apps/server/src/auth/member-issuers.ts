@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { formatEpoch, KvError, ROOT } from '@muster/contract';
-import type { FoundIssuer, Issuer, Issuers } from '@muster/gateway';
+import type { FoundIssuer, Issuers, TokenIssuer } from '@muster/gateway';
 import type { AuthStore } from '@muster/kv';
 import type { LocalApi, Member } from '@muster/member';
 
@@ -11,7 +11,7 @@ import type { LocalApi, Member } from '@muster/member';
  */
 export function memberIssuers(member: Member, api: LocalApi, tokenSecret: string | undefined): Issuers {
   const key = tokenSecret ?? randomBytes(32).toString('hex');
-  const issuers = new Map<string, Issuer>();
+  const issuers = new Map<string, TokenIssuer>();
   let known: {
     readonly auth?: AuthStore;
     readonly generation?: number;

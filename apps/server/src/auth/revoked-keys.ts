@@ -5,7 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { utf8, utf8Text } from '@muster/base';
 import { REVOKED_ROLE, unless } from '@muster/contract';
 import type { TlsIdentity } from '@muster/http-server';
-import type { CallOptions, EtcdApi } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions } from '@muster/kv';
 import type { Member } from '@muster/member';
 
 export { fingerprintKey } from '@muster/http-server';
@@ -20,7 +20,7 @@ export function readRevokedKeys(directory: string): string[] {
 }
 
 /** Adds those of `keys` to the store that it lacks. Rejects with a `KvError`. */
-export async function storeRevokedKeys(api: EtcdApi, keys: Iterable<string>, call: CallOptions) {
+export async function storeRevokedKeys(api: EtcdApi, keys: Iterable<string>, call: EtcdCallOptions) {
   const role = await unless('ROLE_NOT_FOUND', api.roleGet({ role: REVOKED_ROLE }, call));
   if (!role) await unless('ROLE_EXISTS', api.roleAdd({ name: REVOKED_ROLE }, call));
   const stored = new Set(role?.permissions.map(({ key }) => utf8Text(key)));

@@ -7,17 +7,17 @@ import type { MemberInfo } from '@muster/kv';
 import { parsePeerAddress } from '@muster/peer';
 import { StartRefused } from '@muster/process';
 import type { Config } from '../config/config.ts';
-import { type AskMember, joinedCluster, type Membership } from './join.ts';
+import { type AskMember, type JoinedCluster, joinedCluster } from './join.ts';
 import { resolved } from './peer-urls.ts';
 
 /** The ids that a data directory records. */
-export type Identity = { readonly memberId: bigint; readonly clusterId: bigint };
+export type MemberIdentity = { readonly memberId: bigint; readonly clusterId: bigint };
 
 /**
  * The new cluster that the flags describe. Every founding member computes the same ids and members. Throws
  * `StartRefused` when the flags contradict each other.
  */
-export async function foundedCluster(config: Config): Promise<Membership> {
+export async function foundedCluster(config: Config): Promise<JoinedCluster> {
   const own = await checkedCluster(config);
   const members = [...config.initialCluster].map(([name, peerUrls]) => ({
     id: computeMemberId(peerUrls, config.initialClusterToken),
@@ -49,7 +49,7 @@ async function checkedCluster(config: Config): Promise<readonly string[]> {
 
 /** A founder gets `founding` from the flags. A member that joins gets `joining` from the running cluster. */
 type Start = {
-  readonly identity: Identity;
+  readonly identity: MemberIdentity;
   readonly founding: readonly MemberInfo[];
   readonly joining?: readonly MemberInfo[];
 };
@@ -60,7 +60,7 @@ type Start = {
  */
 export async function identify(
   config: Config,
-  stored: Identity | undefined,
+  stored: MemberIdentity | undefined,
   ask: AskMember,
   warn: (text: string) => void,
 ): Promise<Start> {
@@ -83,11 +83,11 @@ export async function identify(
   return { identity: stored, founding: [] };
 }
 
-function sameIdentity(a: Identity, b: Identity): boolean {
+function sameIdentity(a: MemberIdentity, b: MemberIdentity): boolean {
   return a.memberId === b.memberId && a.clusterId === b.clusterId;
 }
 
-function identityText({ memberId, clusterId }: Identity): string {
+function identityText({ memberId, clusterId }: MemberIdentity): string {
   return `member ${idText(memberId)} of cluster ${idText(clusterId)}`;
 }
 
@@ -95,7 +95,7 @@ function identityText({ memberId, clusterId }: Identity): string {
  * Joins as a member that has been added but has no data yet. `stored` is set if an earlier attempt already recorded an
  * identity.
  */
-export async function join(config: Config, ask: AskMember, stored?: Identity): Promise<Start> {
+export async function join(config: Config, ask: AskMember, stored?: MemberIdentity): Promise<Start> {
   if (config.membership.forceNewCluster) {
     throw new StartRefused(
       `--force-new-cluster needs the cluster's data, but ${config.dataDir} has never received any. Use the flag on a ` +

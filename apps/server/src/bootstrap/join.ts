@@ -9,7 +9,7 @@ import { LostMember } from './lost-member.ts';
 import { sameUrls } from './peer-urls.ts';
 
 /** A cluster, and the id of this member in it. */
-export type Membership = Pick<ClusterInfo, 'clusterId' | 'members'> & { readonly memberId: bigint };
+export type JoinedCluster = Pick<ClusterInfo, 'clusterId' | 'members'> & { readonly memberId: bigint };
 
 /** Asks the member that listens at a peer URL. */
 export type AskMember = (peerUrl: string) => Promise<ClusterInfo>;
@@ -18,7 +18,7 @@ export type AskMember = (peerUrl: string) => Promise<ClusterInfo>;
  * Asks the other members of `--initial-cluster` one after another until a response matches the flags. Throws
  * `StartRefused` with etcd's message if none does.
  */
-export async function joinedCluster(config: Config, ask: AskMember): Promise<Membership> {
+export async function joinedCluster(config: Config, ask: AskMember): Promise<JoinedCluster> {
   const others = [...config.initialCluster].filter(([name]) => name !== config.name);
   const urls = others.flatMap(([, peerUrls]) => peerUrls).sort();
   let refusal = new StartRefused(
@@ -35,7 +35,7 @@ export async function joinedCluster(config: Config, ask: AskMember): Promise<Mem
   throw refusal;
 }
 
-async function matched(config: Config, info: ClusterInfo): Promise<Membership | StartRefused> {
+async function matched(config: Config, info: ClusterInfo): Promise<JoinedCluster | StartRefused> {
   if (!speaksWith(info)) {
     return new StartRefused(
       `incompatible with current running cluster: its member of version ${info.serverVersion} speaks peer protocol ` +

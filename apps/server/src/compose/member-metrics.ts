@@ -1,7 +1,7 @@
 import { idText } from '@muster/base';
 import type { MemberMetrics } from '@muster/contract';
 import type { HistogramName, Metrics, MetricsIdentity, MetricsSource } from '@muster/gateway';
-import type { Member, Observation } from '@muster/member';
+import type { Member, ObservedQuantity } from '@muster/member';
 import type { Config } from '../config/config.ts';
 import { FEATURES } from '../config/flag-values.ts';
 import { ETCD_CLUSTER_VERSION, ETCD_VERSION, MUSTER_COMMIT, MUSTER_VERSION } from '../config/version.ts';
@@ -15,7 +15,7 @@ export const OBSERVED = {
   leaseTtlSeconds: 'etcd_debugging_lease_ttl_total',
   compactionMs: 'etcd_debugging_mvcc_db_compaction_total_duration_milliseconds',
   compactionPauseMs: 'etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds',
-} as const satisfies Readonly<Record<Observation, HistogramName>>;
+} as const satisfies Readonly<Record<ObservedQuantity, HistogramName>>;
 
 /** Reports the effective state of etcd's feature gates. */
 function listFeatures({ initialCorruptCheck, compactHashCheckMs }: Config): MetricsIdentity['features'] {

@@ -20,13 +20,13 @@ import { addMemberMetrics } from './member-metrics.ts';
 import { startQuotaCompaction } from './quota-compactor.ts';
 import { untilServing } from './readiness.ts';
 import { scheduleBackups } from './scheduled-backups.ts';
-import type { ServerOptions, Startup } from './startup.ts';
+import type { Startup, StartupOptions } from './startup.ts';
 
 /** A running member with its client port. */
 export type Server = Readonly<Awaited<ReturnType<typeof open>>>;
 
 /** Starts the server. On failure it closes everything that it has opened. */
-export async function startServer(options: ServerOptions): Promise<Server> {
+export async function startServer(options: StartupOptions): Promise<Server> {
   const undo: Startup['undo'] = [];
   try {
     return await open(options, undo);
@@ -36,7 +36,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
   }
 }
 
-async function open(options: ServerOptions, undo: Startup['undo']) {
+async function open(options: StartupOptions, undo: Startup['undo']) {
   const { config, logger } = options;
   const startup = { ...options, undo, runtime: createRuntime(config, logger, createMetrics(options)) };
   const { clock, metrics } = startup.runtime;
@@ -99,7 +99,7 @@ async function open(options: ServerOptions, undo: Startup['undo']) {
   };
 }
 
-function createMetrics({ config, logger }: ServerOptions): Metrics {
+function createMetrics({ config, logger }: StartupOptions): Metrics {
   const report = slowCallLog(nodeClock, logger, config.slowRequestMs);
   const slowCall = { seconds: config.slowRequestMs / 1000, report };
   return new Metrics({ extensive: config.metrics === 'extensive', slowCall });

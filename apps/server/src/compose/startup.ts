@@ -5,7 +5,7 @@ import type { Config } from '../config/config.ts';
 import type { JoinContext } from '../container/auto-join.ts';
 import type { OpenStorage } from './storage.ts';
 
-export type ServerOptions = {
+export type StartupOptions = {
   readonly config: Config;
   readonly logger: Logger;
   readonly openStorage: OpenStorage;
@@ -21,4 +21,4 @@ export type ServerOptions = {
 };
 
 /** The context of every step of the start. Each step adds to `undo` what closes its part if a later step fails. */
-export type Startup = ServerOptions & { readonly runtime: Runtime; readonly undo: (() => Promise<void>)[] };
+export type Startup = StartupOptions & { readonly runtime: Runtime; readonly undo: (() => Promise<void>)[] };

@@ -19,7 +19,7 @@ import {
 import type { Engine } from '@muster/kv';
 import type { SnapshotFiles, SnapshotStore, StorageMaintenance, Wal, WalContents } from '@muster/member';
 import { StartRefused } from '@muster/process';
-import type { Identity } from '../bootstrap/bootstrap.ts';
+import type { MemberIdentity } from '../bootstrap/bootstrap.ts';
 import { ETCD_BACKUP_VERSION } from '../config/version.ts';
 
 /** How often a member checks that its log still exists. */
@@ -40,9 +40,9 @@ export type OpenParts = {
 
 export type Storage = {
   /** `undefined` in a directory that has not been used. */
-  readonly identity: Identity | undefined;
+  readonly identity: MemberIdentity | undefined;
   /** Opens the WAL, the engine and the snapshots. The first call records the member's identity and name. */
-  open(identity: Identity, name: string): Promise<OpenParts>;
+  open(identity: MemberIdentity, name: string): Promise<OpenParts>;
   close(): Promise<void>;
 };
 
@@ -74,7 +74,7 @@ export const openStorage: OpenStorage = async (paths, logger, hooks) => {
     },
   };
 
-  async function openParts(identity: Identity, name: string): Promise<OpenParts> {
+  async function openParts(identity: MemberIdentity, name: string): Promise<OpenParts> {
     let failing = false;
     const engine = openEngine(directory.kvPath, {
       // The engine retries every second, so log only the first failure.

@@ -10,9 +10,9 @@ import { toFlagText } from './file-values.ts';
 import {
   FLAGS,
   type FlagName,
-  type FlagValues,
   FORMER_NAMES,
   type MemberFlag,
+  type MemberFlagValues,
   toEnvName,
 } from './flag-table.ts';
 import { flagsRefused, helpText, PROGRAM } from './help.ts';
@@ -21,8 +21,8 @@ import { IGNORED, IGNORED_BOOLEANS, REFUSED } from './unsupported-flags.ts';
 export { requireNode } from '@muster/daemon/runtime';
 export { StartRefused };
 
-export type CommandLine = {
-  readonly values: FlagValues;
+export type ServerCommandLine = {
+  readonly values: MemberFlagValues;
   /** The flags that were set explicitly, by an argument or a variable. */
   readonly given: ReadonlySet<FlagName>;
   /** The caller logs these once it has a logger. */
@@ -33,7 +33,7 @@ export type CommandLine = {
 type Source = ReadonlyMap<FlagName, string>;
 
 /** `argv` excludes the program's name. Throws `StartRefused`. */
-export function readCommandLine(argv: readonly string[], env: Environment): CommandLine {
+export function readCommandLine(argv: readonly string[], env: Environment): ServerCommandLine {
   const warnings: string[] = [];
   const texts = readArguments(argv, warnings);
   const file = texts.get('config-file') || env.ETCD_CONFIG_FILE;
@@ -62,16 +62,16 @@ export function readCommandLine(argv: readonly string[], env: Environment): Comm
   return finished(values, warnings);
 }
 
-function finished(values: Record<string, unknown>, warnings: string[]): CommandLine {
+function finished(values: Record<string, unknown>, warnings: string[]): ServerCommandLine {
   const given = new Set(Object.keys(values) as FlagName[]);
   for (const [name, flag] of Object.entries<MemberFlag<unknown>>(FLAGS)) {
     if (!given.has(name as FlagName)) values[name] = flag.parse(flag.fallback);
   }
-  return { values: values as FlagValues, given, warnings };
+  return { values: values as MemberFlagValues, given, warnings };
 }
 
 /** With a configuration file, all other flags and variables are ignored, as in etcd. */
-function readFile(path: string): CommandLine {
+function readFile(path: string): ServerCommandLine {
   const file = readConfigFile(path);
   const warnings = [
     `Loading server configuration from ${JSON.stringify(path)}. Other configuration command line flags and environment variables will be ignored if provided.`,

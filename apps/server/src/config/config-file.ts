@@ -6,25 +6,25 @@ import {
   type Dialect,
   isNull,
   parseYaml,
-  type Scalar,
   type YamlDocument,
+  type YamlScalar,
   type YamlValue,
 } from '@muster/files/yaml';
 import type { FlagName } from './flag-table.ts';
 import { flagsRefused } from './help.ts';
 
-type Value = YamlValue<Scalar | null>;
+type Value = YamlValue<YamlScalar | null>;
 
 export type Setting = {
   /** The key as it is written, after its section if it has one. */
   readonly key: string;
   /** The value, or the items of a list. It is `undefined` if the value has another shape. */
-  readonly scalars: readonly Scalar[] | undefined;
+  readonly scalars: readonly YamlScalar[] | undefined;
   /** Whether the value is written as a list. */
   readonly isList: boolean;
 };
 
-export type ConfigFile = {
+type ServerConfigFile = {
   /** The settings that have a value, by the names of their flags. */
   readonly settings: ReadonlyMap<string, Setting>;
   /** What etcd accepts too, but is probably a mistake. */
@@ -32,7 +32,7 @@ export type ConfigFile = {
 };
 
 /** What a scalar means depends on its flag, and is decided later. */
-const DIALECT: Dialect<Scalar | null> = {
+const DIALECT: Dialect<YamlScalar | null> = {
   resolve(scalar, refuse) {
     if (scalar.type === 'binary') refuse('the tag !!binary is not supported: write the text itself');
     return isNull(scalar) ? null : scalar;
@@ -74,7 +74,7 @@ function mapSecurityKeys(port: 'client' | 'peer', prefix: '' | 'peer-'): Record<
 }
 
 /** Throws `StartRefused`. */
-export function readConfigFile(path: string): ConfigFile {
+export function readConfigFile(path: string): ServerConfigFile {
   const { root, warnings } = parseFile(path);
   const members = root ?? new Map();
   if (!(members instanceof Map)) throw badFile(path, 'expected a map of flags');
@@ -101,7 +101,7 @@ function isEmpty({ scalars }: Setting): boolean {
   return scalars?.every(({ text }) => text === '') ?? false;
 }
 
-function parseFile(path: string): YamlDocument<Scalar | null> {
+function parseFile(path: string): YamlDocument<YamlScalar | null> {
   try {
     return parseYaml(readTextFile(path), DIALECT);
   } catch (error) {
@@ -143,9 +143,9 @@ function refuseMistypedSection(path: string, section: string, members: Value): v
   if (meant) throw badFile(path, `${section} is not known: expected ${meant}`);
 }
 
-function listScalars(value: Value): Scalar[] | undefined {
+function listScalars(value: Value): YamlScalar[] | undefined {
   const items = Array.isArray(value) ? value : [value];
-  const isScalar = (item: Value): item is Scalar => item !== null && 'text' in item;
+  const isScalar = (item: Value): item is YamlScalar => item !== null && 'text' in item;
   return items.every(isScalar) ? items : undefined;
 }
 

@@ -2,8 +2,8 @@
 import { findExposedUrl } from '@muster/daemon/flags';
 import type { TlsIdentityOptions } from '@muster/http-server';
 import { StartRefused } from '@muster/process';
-import type { CommandLine } from './command-line.ts';
-import { CLIENT_URL_FLAGS, type FlagValues } from './flag-table.ts';
+import type { ServerCommandLine } from './command-line.ts';
+import { CLIENT_URL_FLAGS, type MemberFlagValues } from './flag-table.ts';
 import { flagsRefused } from './help.ts';
 
 export type TlsConfig = {
@@ -18,7 +18,11 @@ type Port = 'client' | 'peer';
 const isSecure = (url: string): boolean => /^(https|unixs):/.test(url);
 
 /** Returns `undefined` if the port does not use TLS. Throws `StartRefused`. */
-export function readTlsConfig(line: CommandLine, port: Port, warnings: string[]): TlsConfig | undefined {
+export function readTlsConfig(
+  line: ServerCommandLine,
+  port: Port,
+  warnings: string[],
+): TlsConfig | undefined {
   const { values } = line;
   const versions = readVersions(values);
   const settings = readSettings(values, port);
@@ -70,7 +74,7 @@ export function readTlsConfig(line: CommandLine, port: Port, warnings: string[])
 }
 
 /** Refuses flags that promise to keep others out and would not. etcd starts with them, and serves everybody. */
-function refuseUnchecked(values: FlagValues, port: Port, settings: Settings): void {
+function refuseUnchecked(values: MemberFlagValues, port: Port, settings: Settings): void {
   const { prefix, own, urls, guarded } = settings;
   const flag = settings.checks.find((name) => isSet(values[name]));
   if (flag === undefined) return;
@@ -110,7 +114,7 @@ function warnOfOpenPeerPort({ requireCertificate, own }: Settings, warnings: str
 type Settings = ReturnType<typeof readSettings>;
 
 /** Reads the flags of one port. Most of the peer port's are those of the client port after `peer-`. */
-function readSettings(values: FlagValues, port: Port) {
+function readSettings(values: MemberFlagValues, port: Port) {
   const isPeer = port === 'peer';
   const prefix = isPeer ? 'peer-' : '';
   const own = isPeer ? values['listen-peer-urls'] : CLIENT_URL_FLAGS.flatMap((name) => values[name]);
@@ -166,7 +170,7 @@ function refuseHttps(port: Port, own: readonly string[], metricsUrls: readonly s
   );
 }
 
-function readVersions(values: FlagValues) {
+function readVersions(values: MemberFlagValues) {
   const minVersion = values['tls-min-version'] ?? 'TLSv1.2';
   const maxVersion = values['tls-max-version'];
   const cipherSuites = values['cipher-suites'];

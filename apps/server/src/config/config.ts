@@ -7,7 +7,7 @@ import { defaultDataDir } from '@muster/disk/member-ids';
 import type { GrpcLimits } from '@muster/etcd/grpc-server';
 import { DEFAULT_LIMITS, type GatewayLimits } from '@muster/gateway';
 import { StartRefused } from '@muster/process';
-import type { CommandLine } from './command-line.ts';
+import type { ServerCommandLine } from './command-line.ts';
 import { readTlsConfig } from './config-tls.ts';
 import { CLIENT_URL_FLAGS, FLAGS } from './flag-table.ts';
 import { parseUrls } from './flag-values.ts';
@@ -34,7 +34,7 @@ const REQUEST_BYTES_HIGH = 10 * 2 ** 20;
 const REQUEST_BYTES_MAX = 32 * 2 ** 20;
 
 /** Checks the flags against each other, in etcd's order and wording. Throws `StartRefused`; adds to `warnings`. */
-export function buildConfig(line: CommandLine, warnings: string[] = []) {
+export function buildConfig(line: ServerCommandLine, warnings: string[] = []) {
   const { values } = line;
   checkUrls(line);
   checkBootstrap(line);
@@ -104,7 +104,7 @@ export function buildConfig(line: CommandLine, warnings: string[] = []) {
   };
 }
 
-function readGatewayLimits({ values, given }: CommandLine): GatewayLimits {
+function readGatewayLimits({ values, given }: ServerCommandLine): GatewayLimits {
   // A JSON body is larger than its request, because base64 adds a third.
   const bodyBytes = given.has('max-body-bytes')
     ? values['max-body-bytes']
@@ -123,7 +123,7 @@ function readGatewayLimits({ values, given }: CommandLine): GatewayLimits {
   });
 }
 
-function readAuth({ values }: CommandLine) {
+function readAuth({ values }: ServerCommandLine) {
   return {
     /** The unparsed value of `--auth-token`. */
     token: values['auth-token'],
@@ -133,12 +133,12 @@ function readAuth({ values }: CommandLine) {
   };
 }
 
-function readAdminUser({ values }: CommandLine): string | undefined {
+function readAdminUser({ values }: ServerCommandLine): string | undefined {
   if (values['admin-user'] === '' || values['client-cert-auth']) return values['admin-user'] || undefined;
   throw flagsRefused('--admin-user needs --client-cert-auth, because that user logs in by certificate');
 }
 
-function readBackupSchedule({ values, given }: CommandLine, warnings: string[]) {
+function readBackupSchedule({ values, given }: ServerCommandLine, warnings: string[]) {
   const { 'backup-dir': directory, 'backup-interval': intervalMs, 'backup-retention': retention } = values;
   if (directory !== '') return { directory, intervalMs, retention };
   if (given.has('backup-interval') || given.has('backup-retention'))
@@ -146,12 +146,12 @@ function readBackupSchedule({ values, given }: CommandLine, warnings: string[]) 
   return undefined;
 }
 
-function readDiscovery({ values }: CommandLine) {
+function readDiscovery({ values }: ServerCommandLine) {
   const domain = values['discovery-srv'];
   return domain === '' ? undefined : { domain, name: values['discovery-srv-name'] };
 }
 
-function readGrpcLimits({ values }: CommandLine): Partial<GrpcLimits> {
+function readGrpcLimits({ values }: ServerCommandLine): Partial<GrpcLimits> {
   return {
     concurrentStreams: Math.min(values['max-concurrent-streams'], STREAMS_MAX),
     keepAliveMinMs: values['grpc-keepalive-min-time'],
@@ -161,7 +161,7 @@ function readGrpcLimits({ values }: CommandLine): Partial<GrpcLimits> {
 }
 
 /** Reads the two feature gates that have an effect, and warns about the others. */
-function readCorruptionChecks({ values, given }: CommandLine, warnings: string[]) {
+function readCorruptionChecks({ values, given }: ServerCommandLine, warnings: string[]) {
   const gates = values['feature-gates'];
   const pairs = [
     ['InitialCorruptCheck', 'experimental-initial-corrupt-check'],
@@ -187,7 +187,7 @@ function readCorruptionChecks({ values, given }: CommandLine, warnings: string[]
   };
 }
 
-function readLogging({ values }: CommandLine) {
+function readLogging({ values }: ServerCommandLine) {
   return {
     logLevel: values['log-level'] === 'panic' ? 'fatal' : values['log-level'],
     logFormat: values['log-format'],
@@ -212,7 +212,7 @@ function parseLogOutputs(names: readonly string[]): readonly string[] {
   return outputs.length === 0 ? ['stderr'] : [...new Set(outputs)];
 }
 
-function checkUrls({ values, given }: CommandLine): void {
+function checkUrls({ values, given }: ServerCommandLine): void {
   const bound = [...values['listen-peer-urls'], ...CLIENT_URL_FLAGS.flatMap((name) => values[name])];
   for (const url of bound) checkBindUrl(url);
   for (const url of [...values['listen-peer-urls'], ...values['initial-advertise-peer-urls']]) {
@@ -227,7 +227,7 @@ function checkUrls({ values, given }: CommandLine): void {
 }
 
 /** Refuses unsupported and conflicting ways to bootstrap. */
-function checkBootstrap({ values, given }: CommandLine): void {
+function checkBootstrap({ values, given }: ServerCommandLine): void {
   if (values.proxy !== 'off') {
     throw flagsRefused(
       `--proxy=${values.proxy} is not supported: the v2 proxy is gone; expected --proxy=off`,
@@ -262,7 +262,7 @@ function checkTimes(heartbeatMs: number, electionMs: number): void {
   }
 }
 
-function checkSizes({ values }: CommandLine, warnings: string[]): void {
+function checkSizes({ values }: ServerCommandLine, warnings: string[]): void {
   const requestBytes = values['max-request-bytes'];
   if (requestBytes === 0 || requestBytes > REQUEST_BYTES_MAX) {
     throw flagsRefused(
@@ -298,7 +298,7 @@ function checkQuota(bytes: number, warnings: string[]): number {
 }
 
 /** As in etcd, a member with a name of its own takes the default `--initial-cluster` to mean itself alone. */
-function parseInitialCluster({ values }: CommandLine): ReadonlyMap<string, readonly string[]> {
+function parseInitialCluster({ values }: ServerCommandLine): ReadonlyMap<string, readonly string[]> {
   const text = values['initial-cluster'];
   if (text === FLAGS['initial-cluster'].fallback && values.name !== FLAGS.name.fallback) {
     return new Map([[values.name, values['initial-advertise-peer-urls']]]);

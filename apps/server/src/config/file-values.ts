@@ -1,7 +1,7 @@
 /** Spells the values of a member's file as flags. etcd reads the file as YAML 1.1, with Go's forms of numbers. */
 
 import { parseBoolean, parseDelay, parseDuration, parsePositiveDuration } from '@muster/daemon/flag-values';
-import type { Scalar } from '@muster/files/yaml';
+import type { YamlScalar } from '@muster/files/yaml';
 import { FLAGS, type FlagName } from './flag-table.ts';
 
 const TRUE = /^(?:y|yes|on)$/i;
@@ -22,7 +22,7 @@ const DEFAULTED_BY_ZERO: readonly FlagName[] = [
 ];
 
 /** What fits no rule stays as it is written, for the flag's parser to check. */
-export function toFlagText(name: FlagName, { text, isImplicit }: Scalar): string {
+export function toFlagText(name: FlagName, { text, isImplicit }: YamlScalar): string {
   const { parse, fallback } = FLAGS[name];
   if (name === 'log-level') return text.toLowerCase().replace(/^warning$/, 'warn');
   if (parse === parseBoolean) return text.replace(TRUE, 'true').replace(FALSE, 'false');

@@ -1,7 +1,7 @@
 /** One table of flags drives parsing, environment variables and `--help`. */
 
 import { ADAPTER_FLAGS, ADAPTER_URL_FLAGS } from '@muster/daemon/adapters';
-import { type Flag, flag, type ParsedFlags, toVariableName } from '@muster/daemon/command-line';
+import { flag, type ParsedFlags, type ServerFlag, toVariableName } from '@muster/daemon/command-line';
 import {
   type Parser,
   parseBoolean,
@@ -27,13 +27,13 @@ import {
 } from './flag-values.ts';
 
 /** An `own` flag exists only in Muster, and its variable begins with `MUSTER_` instead of `ETCD_`. */
-export type MemberFlag<T> = Flag<T> & { readonly own?: true };
+export type MemberFlag<T> = ServerFlag<T> & { readonly own?: true };
 
 /** The environment variable of a flag. */
 export const toEnvName = (name: string, isOwn = false): string =>
   toVariableName(isOwn ? 'MUSTER' : 'ETCD', name);
 
-const asOwn = <T>(shared: Flag<T>): MemberFlag<T> => ({ ...shared, own: true });
+const asOwn = <T>(shared: ServerFlag<T>): MemberFlag<T> => ({ ...shared, own: true });
 const own = <T>(parse: Parser<T>, fallback: string, help: string) => asOwn(flag(parse, fallback, help));
 
 const LEVELS = ['debug', 'info', 'warn', 'error', 'panic', 'fatal'] as const;
@@ -417,7 +417,7 @@ export const FLAGS = {
 };
 
 export type FlagName = keyof typeof FLAGS;
-export type FlagValues = ParsedFlags<typeof FLAGS>;
+export type MemberFlagValues = ParsedFlags<typeof FLAGS>;
 
 /** The flags whose URLs share the TLS settings of the client port. */
 export const CLIENT_URL_FLAGS = [

@@ -3,7 +3,7 @@ import { KvError } from '@muster/contract';
 import { MemoryEngine } from '@muster/kv/testing';
 import type { SnapshotFiles, SnapshotStore, StorageMaintenance, Wal, WalContents } from '@muster/member';
 import { type HardState, MemoryLog } from '@muster/raft';
-import type { Identity } from '../bootstrap/bootstrap.ts';
+import type { MemberIdentity } from '../bootstrap/bootstrap.ts';
 import type { OpenStorage } from '../compose/storage.ts';
 
 const IN_MEMORY = 'this member keeps its data in memory alone: it makes no snapshots and no backups';
@@ -12,7 +12,7 @@ const IN_MEMORY = 'this member keeps its data in memory alone: it makes no snaps
 export function memoryStorage(): OpenStorage {
   const wal = new MemoryWal();
   let engine = new MemoryEngine();
-  let identity: Identity | undefined;
+  let identity: MemberIdentity | undefined;
   return async () => ({
     identity,
     async open(opened) {

@@ -2,7 +2,7 @@ import { get } from 'node:http';
 import { goDurationMs, utf8, utf8Text } from '@muster/base';
 import { DEFAULT_NAMESPACE, type InstancePut, KvError } from '@muster/contract';
 import { createLogger } from '@muster/daemon/logger';
-import type { CallOptions, RequestOp } from '@muster/kv';
+import type { EtcdCallOptions, RequestOp } from '@muster/kv';
 import type { LocalApi } from '@muster/member';
 import { instanceOfKey, servicesPrefix } from '@muster/services';
 import { type Server, startServer } from '../compose/server.ts';
@@ -147,7 +147,7 @@ export class TestMember {
 
   /** Refuses registrations of crashed instances, whose programs would otherwise register again. */
   #keepOut(api: LocalApi): void {
-    const check = (writes: readonly RequestOp[], options: CallOptions | undefined): void => {
+    const check = (writes: readonly RequestOp[], options: EtcdCallOptions | undefined): void => {
       for (const op of options?.internal ? [] : writes) {
         const name = op.type === 'put' ? parseInstanceName(utf8Text(op.put.key)) : undefined;
         if (name === undefined || !this.#crashed.has(name)) continue;

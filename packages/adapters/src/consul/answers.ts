@@ -7,9 +7,9 @@ import type { KnownService, Registry, ServiceCache } from '@muster/registry';
 import { findSpellings } from '../shared/any-case.ts';
 import type { AdapterContext } from '../shared/context.ts';
 import { Bodies, type Body } from './bodies.ts';
-import type { Question } from './question.ts';
+import type { ConsulQuery } from './question.ts';
 
-export type Answer = {
+export type ConsulAnswer = {
   readonly body: Body;
   /** A revision at which the body was as it is now. It is above 0, and rises when the body changes. */
   readonly index: number;
@@ -25,7 +25,7 @@ type Read = KnownService | KvError;
 const REMEMBERED_MAX = 1024;
 const SPELLINGS_MAX = 16;
 
-export class Answers {
+export class ConsulAnswers {
   readonly #services: ServiceCache;
   readonly #observers: Registry['observers'];
   readonly #bodies: Bodies;
@@ -41,7 +41,7 @@ export class Answers {
   }
 
   /** Answers at once if a stale answer will do and nothing has changed. Throws or rejects with a `KvError`. */
-  answer(question: Question, client?: ClientId): Answer | Promise<Answer> {
+  answer(question: ConsulQuery, client?: ClientId): ConsulAnswer | Promise<ConsulAnswer> {
     if (question.service === '*') return this.#list(question, client);
     return then(this.#read(question, client), (first) => {
       if (first.exists && !question.isConsistent) return first;
@@ -54,7 +54,7 @@ export class Answers {
   }
 
   /** Covers the services of the namespace that the user may read. */
-  #list(question: Question, client: ClientId | undefined): Answer | Promise<Answer> {
+  #list(question: ConsulQuery, client: ClientId | undefined): ConsulAnswer | Promise<ConsulAnswer> {
     return then(this.#services.listReadable(question, question.isConsistent), ({ names, changedAt }) => {
       const isWhole = names[0] === '*';
       // A part of a namespace would cost the store a read for each of its services.
@@ -68,18 +68,18 @@ export class Answers {
     });
   }
 
-  #read(question: Question, client: ClientId | undefined): Answer | Promise<Answer> {
+  #read(question: ConsulQuery, client: ClientId | undefined): ConsulAnswer | Promise<ConsulAnswer> {
     return then(this.#findNames(question), (names) =>
       then(this.#readEach(question, names), (reads) => this.#merge(question, names, reads, client)),
     );
   }
 
-  #readEach(question: Question, names: readonly string[]): Read[] | Promise<Read[]> {
+  #readEach(question: ConsulQuery, names: readonly string[]): Read[] | Promise<Read[]> {
     const reads = names.map((name) => this.#readOne(question, name));
     return reads.some((read) => read instanceof Promise) ? Promise.all(reads) : (reads as Read[]);
   }
 
-  #findNames(question: Question): readonly string[] | Promise<readonly string[]> {
+  #findNames(question: ConsulQuery): readonly string[] | Promise<readonly string[]> {
     const { ns, service } = question;
     return then(findSpellings(this.#services, question), (current) => {
       const key = `${ns}/${current[0]}`;
@@ -91,13 +91,13 @@ export class Answers {
     });
   }
 
-  #readOne(question: Question, service: string): Read | Promise<Read> {
+  #readOne(question: ConsulQuery, service: string): Read | Promise<Read> {
     const read = this.#readFromCache(question, service);
     return read instanceof Promise ? read.catch(KvError.from) : read;
   }
 
   #readFromCache(
-    { ns, credentials, source, mayLag = false, calls, isConsistent, isStale }: Question,
+    { ns, credentials, source, mayLag = false, calls, isConsistent, isStale }: ConsulQuery,
     service: string,
   ): KnownService | Promise<KnownService> {
     const query = { ns, service, credentials, source, mayLag, calls };
@@ -106,7 +106,7 @@ export class Answers {
   }
 
   #merge(
-    question: Question,
+    question: ConsulQuery,
     asked: readonly string[],
     reads: readonly Read[],
     client: ClientId | undefined,
@@ -126,7 +126,7 @@ export class Answers {
     const names = asked.filter((_, i) => isKnown(reads[i] as Read));
     if (exists && question.calls !== false && question.service !== '*')
       for (const name of names) this.#observers.noteLookup({ ...question, name });
-    return then(this.#bodies.encode(question.view, snapshots, client), (body): Answer => {
+    return then(this.#bodies.encode(question.view, snapshots, client), (body): ConsulAnswer => {
       const index = question.service === '*' ? this.#computeIndex(question, body, changedAt) : changedAt;
       return { body, index, isCurrent, names, exists };
     });
@@ -134,7 +134,7 @@ export class Answers {
 
   /** Most changes in a namespace leave its list of services as it is, so the index stays while the body does. */
   #computeIndex(
-    { ns, view, credentials, index: held }: Question,
+    { ns, view, credentials, index: held }: ConsulQuery,
     { checksum }: Body,
     changedAt: number,
   ): number {

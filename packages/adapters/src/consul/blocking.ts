@@ -2,11 +2,11 @@
 import { type ClientId, getScheduler, type Release } from '@muster/admission';
 import type { Timer } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { Subscription } from '@muster/registry';
+import type { CacheSubscription } from '@muster/registry';
 import { findSpellings } from '../shared/any-case.ts';
 import type { AdapterContext } from '../shared/context.ts';
-import { type Answer, type Answers, unconfirmed } from './answers.ts';
-import type { Question } from './question.ts';
+import { type ConsulAnswer, type ConsulAnswers, unconfirmed } from './answers.ts';
+import type { ConsulQuery } from './question.ts';
 
 /** The gateway's count of long polls, and its signal to answer them. */
 export type LongPolls = {
@@ -22,7 +22,7 @@ type HeldResponse = {
 };
 
 type Context = AdapterContext & { readonly longPolls: LongPolls };
-type Waiter = { readonly checksum: number; readonly wake: (outcome?: Answer | KvError) => void };
+type Waiter = { readonly checksum: number; readonly wake: (outcome?: ConsulAnswer | KvError) => void };
 
 /** As in Consul, a wait is longer by up to this part, so that clients do not stay in step. */
 const JITTER = 1 / 16;
@@ -31,16 +31,16 @@ const PART_POLL_MS = 500;
 
 export class BlockingQueries {
   readonly #context: Context;
-  readonly #answers: Answers;
+  readonly #answers: ConsulAnswers;
   readonly #watches = new Map<string, Watch>();
 
-  constructor(context: Context, answers: Answers) {
+  constructor(context: Context, answers: ConsulAnswers) {
     this.#context = context;
     this.#answers = answers;
   }
 
   /** Resolves with the next answer, or with the current one when the time is up, the client leaves or the server stops. */
-  async answer(question: Question, client: ClientId, res: HeldResponse): Promise<Answer> {
+  async answer(question: ConsulQuery, client: ClientId, res: HeldResponse): Promise<ConsulAnswer> {
     const release = this.#context.longPolls.takeStream({ source: question.source ?? '' });
     try {
       const first = await this.#answers.answer(question, client);
@@ -57,7 +57,10 @@ export class BlockingQueries {
   }
 
   /** An index that the store has not reached is from Consul, or from before a wipe. Its client would miss every change. */
-  async #isFromOtherStore(question: Question, { index, names, isCurrent }: Answer): Promise<boolean> {
+  async #isFromOtherStore(
+    question: ConsulQuery,
+    { index, names, isCurrent }: ConsulAnswer,
+  ): Promise<boolean> {
     if (question.index <= index || !isCurrent || names.length === 0) return false;
     const services = this.#context.registry.cache;
     const query = { ...question, service: names[0] as string };
@@ -71,10 +74,10 @@ export class BlockingQueries {
   }
 
   async #wait(
-    question: Question,
-    { body, names }: Answer,
+    question: ConsulQuery,
+    { body, names }: ConsulAnswer,
     res: HeldResponse,
-  ): Promise<Answer | KvError | undefined> {
+  ): Promise<ConsulAnswer | KvError | undefined> {
     const { clock, prng, longPolls, registry } = this.#context;
     const { ns, service, view, credentials } = question;
     const key = JSON.stringify([ns, service, view.key, credentials, question.calls]);
@@ -82,7 +85,7 @@ export class BlockingQueries {
       key,
       () => new Watch(this.#context, this.#answers, question),
     );
-    const woken = Promise.withResolvers<Answer | KvError | undefined>();
+    const woken = Promise.withResolvers<ConsulAnswer | KvError | undefined>();
     const waiter = { checksum: body.checksum, wake: woken.resolve };
     const end = (): void => woken.resolve(undefined);
     const timer = clock.schedule(question.waitMs * (1 + JITTER * prng.float()), end);
@@ -105,15 +108,15 @@ export class BlockingQueries {
 
 class Watch {
   readonly #context: Context;
-  readonly #answers: Answers;
-  readonly #question: Question;
+  readonly #answers: ConsulAnswers;
+  readonly #question: ConsulQuery;
   readonly #waiters = new Set<Waiter>();
-  readonly #subscriptions = new Map<string, Subscription>();
+  readonly #subscriptions = new Map<string, CacheSubscription>();
   #isDue = false;
   #isReading = false;
   #poll: Timer | undefined;
 
-  constructor(context: Context, answers: Answers, question: Question) {
+  constructor(context: Context, answers: ConsulAnswers, question: ConsulQuery) {
     this.#context = context;
     this.#answers = answers;
     this.#question = { ...question, index: 0, isConsistent: false, isStale: true };
@@ -153,7 +156,7 @@ class Watch {
     this.#isReading = false;
   }
 
-  #follow({ names, exists }: Answer): void {
+  #follow({ names, exists }: ConsulAnswer): void {
     const services = this.#context.registry.cache;
     const subscribe = (service: string, listener: () => void): void => {
       if (this.#subscriptions.has(service)) return;

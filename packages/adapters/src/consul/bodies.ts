@@ -4,7 +4,7 @@ import { type ClientId, getScheduler, type MemoryBudget, type Scheduler } from '
 import { type Clock, type Steps, utf8 } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { ServiceState, Snapshot } from '@muster/registry';
-import type { View } from './views.ts';
+import type { ConsulView } from './views.ts';
 
 /** Encoded JSON, which never changes. */
 export type Body = {
@@ -39,7 +39,11 @@ export class Bodies {
   }
 
   /** Returns one body for all services of the snapshots. Throws TOO_MANY_REQUESTS if too many are being encoded. */
-  encode(view: View, snapshots: readonly Snapshot[], client: ClientId | undefined): Body | Promise<Body> {
+  encode(
+    view: ConsulView,
+    snapshots: readonly Snapshot[],
+    client: ClientId | undefined,
+  ): Body | Promise<Body> {
     const [first] = snapshots;
     if (first === undefined) return textBody(view.frame[2]);
     const key =
@@ -54,7 +58,7 @@ export class Bodies {
     return body instanceof Promise ? this.#keep(first, key, body.then(keep), 0) : keep(body);
   }
 
-  *#join(view: View, snapshots: readonly Snapshot[]): Steps<Body> {
+  *#join(view: ConsulView, snapshots: readonly Snapshot[]): Steps<Body> {
     const [open, close, empty] = view.frame;
     const chunks = [utf8(open)];
     const seen = new Set<string>();
@@ -77,7 +81,7 @@ export class Bodies {
     return { chunks: bytes > ONE_WRITE_BYTES ? chunks : [Buffer.concat(chunks)], bytes, checksum };
   }
 
-  *#encodePart(view: View, service: ServiceState): Steps<Body> {
+  *#encodePart(view: ConsulView, service: ServiceState): Steps<Body> {
     const young = this.#young.get(service)?.get(view.key);
     if (young !== undefined) return young as Body;
     const old = this.#old.get(service)?.get(view.key) as Body | undefined;

@@ -7,15 +7,15 @@ import { isRefusal, KvError, LOCAL_CLUSTER } from '@muster/contract';
 import { ClientPort, type HttpHandler } from '@muster/http-server';
 import type { Credentials } from '@muster/registry';
 import { servicesPrefix } from '@muster/services';
-import type { AdapterContext, Listener } from '../shared/context.ts';
+import type { AdapterContext, AdapterListener } from '../shared/context.ts';
 import { SendBatch } from '../shared/send-batch.ts';
-import { type Answer, Answers } from './answers.ts';
+import { type ConsulAnswer, ConsulAnswers } from './answers.ts';
 import { BlockingQueries, type LongPolls } from './blocking.ts';
 import { type Body, ONE_WRITE_BYTES, textBody } from './bodies.ts';
 import {
+  type ConsulQuery,
   isDecidedByUrl,
   parseQuestion,
-  type Question,
   readCredentials,
   readScope,
   suggestAlternative,
@@ -76,7 +76,7 @@ function describeAgent(address: string) {
 }
 
 /** Binds every URL, or none. Throws `StartRefused` if an address is not available. */
-export function openConsul(options: ConsulOptions): Promise<Listener> {
+export function openConsul(options: ConsulOptions): Promise<AdapterListener> {
   const handler = new Handler(options);
   const http: HttpHandler = {
     request: options.guard((req, res) => handler.serve(req, res)),
@@ -93,24 +93,24 @@ export function openConsul(options: ConsulOptions): Promise<Listener> {
 
 class Handler {
   readonly #options: ConsulOptions;
-  readonly #answers: Answers;
+  readonly #answers: ConsulAnswers;
   readonly #blocking: BlockingQueries;
   readonly #batch: SendBatch;
   /** The questions of recent requests by their URLs, if nothing else has a part in them. */
-  readonly #questions = new Map<string, Question>();
+  readonly #questions = new Map<string, ConsulQuery>();
   readonly #warnings = new LogThrottle(1, 60_000);
   /** Those who are being sent a long body. It is in memory once, so only the first of them is charged for it. */
   readonly #readers = new Map<Body, Set<BudgetShare>>();
 
   constructor(options: ConsulOptions) {
     this.#options = options;
-    this.#answers = new Answers(options);
+    this.#answers = new ConsulAnswers(options);
     this.#batch = new SendBatch(options.clock);
     this.#blocking = new BlockingQueries(options, this.#answers);
   }
 
   serve(req: Request, res: Response): void {
-    let question: Question | undefined;
+    let question: ConsulQuery | undefined;
     try {
       question = this.#admit(req, res);
       if (question === undefined) return;
@@ -131,7 +131,7 @@ class Handler {
   }
 
   /** Responds itself unless the request is a question to the catalog. */
-  #admit(req: Request, res: Response): Question | undefined {
+  #admit(req: Request, res: Response): ConsulQuery | undefined {
     const { method, url = '', headers, socket } = req;
     const certificate = this.#options.findCertificate?.(req);
     const isPlain = certificate === undefined && isDecidedByUrl(req);
@@ -166,7 +166,7 @@ class Handler {
     return [...new Set([DATACENTER, ...clusters.map(({ name }) => name)])];
   }
 
-  #lacksDatacenter({ ns, cluster = LOCAL_CLUSTER }: Question): boolean {
+  #lacksDatacenter({ ns, cluster = LOCAL_CLUSTER }: ConsulQuery): boolean {
     return cluster !== LOCAL_CLUSTER && !this.#listDatacenters(ns).includes(cluster);
   }
 
@@ -178,7 +178,7 @@ class Handler {
     return false;
   }
 
-  #send(req: Request, res: Response, { body, index, isCurrent }: Answer): Promise<void> | undefined {
+  #send(req: Request, res: Response, { body, index, isCurrent }: ConsulAnswer): Promise<void> | undefined {
     const headers = [...JSON_HEADERS, 'X-Consul-LastContact', '0'];
     headers.push('X-Consul-Index', String(index), 'X-Consul-KnownLeader', String(isCurrent));
     if ('send' in res && body.bytes <= BATCHED_BYTES)
@@ -214,7 +214,7 @@ class Handler {
     }
   }
 
-  #fail(res: Response, thrown: unknown, question: Question | undefined): void {
+  #fail(res: Response, thrown: unknown, question: ConsulQuery | undefined): void {
     const { log, clock, user } = this.#options;
     const error = KvError.from(thrown);
     if (error.isFault) log.error({ err: thrown }, "a request to Consul's API failed with an internal error");
@@ -241,7 +241,7 @@ class Handler {
 const RETRY = ['Retry-After', '1'];
 
 /** A login can also fail for its form, as with an empty name. */
-const isRefusedLogin = ({ row }: KvError, { credentials }: Question): boolean =>
+const isRefusedLogin = ({ row }: KvError, { credentials }: ConsulQuery): boolean =>
   credentials !== undefined && row.http === 400;
 
 function refuse(res: Response, status: number, text: string, headers: readonly string[]): void {

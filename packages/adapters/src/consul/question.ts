@@ -7,19 +7,19 @@ import { type Filter, parseFilter } from './filter.ts';
 import {
   agentChecks,
   agentServices,
+  type ConsulSelection,
+  type ConsulView,
   catalogEntries,
   checks,
   DATACENTER,
   healthEntries,
   nodeServices,
   nodes,
-  type Selection,
   serviceTags,
-  type View,
 } from './views.ts';
 
-export type Question = ServiceQuery & {
-  readonly view: View;
+export type ConsulQuery = ServiceQuery & {
+  readonly view: ConsulView;
   /** The one cluster that the view shows. It may not exist. */
   readonly cluster: string | undefined;
   /** The answer must be confirmed by a quorum. */
@@ -91,7 +91,7 @@ export function parseQuestion(
   query: URLSearchParams,
   headers: IncomingHttpHeaders,
   reader: Pick<ServiceQuery, 'credentials' | 'source'>,
-): Question {
+): ConsulQuery {
   const { ns, cluster } = readScope(query, headers);
   const { service, view } = matchRoute(path, query, cluster);
   for (const [name, value] of query)
@@ -135,7 +135,7 @@ function checkToken(credentials: Credentials): void {
 export function readScope(
   query: URLSearchParams,
   headers: IncomingHttpHeaders,
-): Pick<Question, 'ns' | 'cluster'> {
+): Pick<ConsulQuery, 'ns' | 'cluster'> {
   const dc = query.get('dc') || query.get('datacenter') || DATACENTER;
   const dot = dc.lastIndexOf('.');
   const name = dc.slice(dot + 1) || dc;
@@ -163,7 +163,7 @@ function matchRoute(
   path: string,
   query: URLSearchParams,
   cluster: string | undefined,
-): Pick<Question, 'service' | 'view'> {
+): Pick<ConsulQuery, 'service' | 'view'> {
   const [, endpoint = '', escaped = ''] = /^\/v1\/([^/]*\/?[^/]*)\/?(.*)$/.exec(path) ?? [];
   const name = decodePath(escaped);
   const tags = query.getAll('tag').flatMap((tag) => tag.toLowerCase() || []);
@@ -182,7 +182,11 @@ function matchRoute(
   return { service: '*', view };
 }
 
-function findNamespaceView(endpoint: string, name: string, selection: Selection): View | undefined {
+function findNamespaceView(
+  endpoint: string,
+  name: string,
+  selection: ConsulSelection,
+): ConsulView | undefined {
   if (name === '' && endpoint === 'catalog/nodes') {
     if (selection.filter)
       throw bad('filter applies to instances, not to nodes: use /v1/catalog/service/NAME');

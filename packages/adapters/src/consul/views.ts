@@ -10,7 +10,7 @@ import type { Filter } from './filter.ts';
 export const DATACENTER = 'dc1';
 
 /** Describes the body of an endpoint. */
-export type View = {
+export type ConsulView = {
   /** Views with the same key give the same body. */
   readonly key: string;
   /** What stands before and after the items, and the whole body if there are none. */
@@ -31,7 +31,7 @@ type Shown = {
 };
 
 /** Narrows the instances. All conditions must hold. Tags and the node are in lowercase. */
-export type Selection = {
+export type ConsulSelection = {
   readonly tags?: readonly string[];
   readonly status?: string | undefined;
   /** Keeps the instances that get calls, and of those the passing ones if there are any. */
@@ -54,7 +54,7 @@ const SHARE_WEIGHT_MAX = 10_000;
  */
 function* mapShown(
   service: ServiceState,
-  selection: Selection,
+  selection: ConsulSelection,
   toText: (shown: Shown) => string,
 ): Generator<string> {
   const { status: wanted, node, passing, cluster } = selection;
@@ -98,7 +98,7 @@ function* mapShown(
   }
 }
 
-function toShown(instance: Instance, selection: Selection, scale: number): Shown | undefined {
+function toShown(instance: Instance, selection: ConsulSelection, scale: number): Shown | undefined {
   const { tags = [], filter, cluster } = selection;
   if (cluster && cluster !== (instance.cluster ?? LOCAL_CLUSTER)) return undefined;
   const hasTags = tags.every((tag) =>
@@ -177,7 +177,7 @@ function toCatalogEntry(shown: Shown) {
 
 const createListView =
   (name: string, toItem: (shown: Shown) => object) =>
-  (selection: Selection): View => ({
+  (selection: ConsulSelection): ConsulView => ({
     key: name + JSON.stringify(selection),
     frame: LIST,
     texts: (service) => mapShown(service, selection, (shown) => `,${JSON.stringify(toItem(shown))}`),
@@ -192,7 +192,12 @@ export const catalogEntries = createListView('catalog', toCatalogEntry);
 export const checks = createListView('checks', toCheck);
 
 /** An id is unique only in its service. In a map of all services, its later uses begin with the service's name. */
-function mapById(name: string, prefix: string, toItem: (shown: Shown) => object, selection: Selection): View {
+function mapById(
+  name: string,
+  prefix: string,
+  toItem: (shown: Shown) => object,
+  selection: ConsulSelection,
+): ConsulView {
   return {
     key: name + JSON.stringify(selection),
     frame: MAP,
@@ -207,15 +212,17 @@ function mapById(name: string, prefix: string, toItem: (shown: Shown) => object,
   };
 }
 
-export const agentServices = (selection: Selection) => mapById('agent services', '', toService, selection);
-export const agentChecks = (selection: Selection) => mapById('agent checks', 'service:', toCheck, selection);
+export const agentServices = (selection: ConsulSelection) =>
+  mapById('agent services', '', toService, selection);
+export const agentChecks = (selection: ConsulSelection) =>
+  mapById('agent checks', 'service:', toCheck, selection);
 
-export const nodeServices = (node: string, selection: Selection): View => ({
+export const nodeServices = (node: string, selection: ConsulSelection): ConsulView => ({
   ...mapById('node', '', toService, { ...selection, node }),
   frame: [`{"Node":${JSON.stringify(toNode(node, selection.cluster))},"Services":{`, '}}', 'null'],
 });
 
-export const nodes = (selection: Selection): View => ({
+export const nodes = (selection: ConsulSelection): ConsulView => ({
   key: `nodes${JSON.stringify(selection)}`,
   frame: LIST,
   usesSeen: true,
@@ -228,7 +235,7 @@ export const nodes = (selection: Selection): View => ({
 });
 
 /** Maps each name to the union of its instances' tags. They are sorted, so that instances can come and go unnoticed. */
-export const serviceTags = (selection: Selection): View => ({
+export const serviceTags = (selection: ConsulSelection): ConsulView => ({
   key: `services${JSON.stringify(selection)}`,
   frame: MAP,
   *texts(service) {

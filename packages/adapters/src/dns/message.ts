@@ -33,7 +33,7 @@ const CLASS = { IN: 1, ANY: 255 };
 const FLAG = { response: 0x8000, opcode: 0x7800, recursionDesired: 0x100, checkingDisabled: 0x10 };
 const ECHOED_FLAGS = FLAG.opcode | FLAG.recursionDesired | FLAG.checkingDisabled;
 
-export type Query = {
+export type DnsQuery = {
   readonly packet: Buffer;
   /** The name as it is on the wire, in Latin-1 and without the root's label. */
   name: string;
@@ -49,9 +49,9 @@ export type Query = {
 };
 
 /** Returns `undefined` for what must not be answered: a response, or less than a header. It never throws. */
-export function readQuery(packet: Buffer): Query | undefined {
+export function readQuery(packet: Buffer): DnsQuery | undefined {
   if (packet.length < HEADER_BYTES || packet.readUInt16BE(2) & FLAG.response) return undefined;
-  const query: Query = {
+  const query: DnsQuery = {
     packet,
     name: '',
     type: 0,
@@ -65,7 +65,7 @@ export function readQuery(packet: Buffer): Query | undefined {
   return query;
 }
 
-function readSections(query: Query): Rcode | undefined {
+function readSections(query: DnsQuery): Rcode | undefined {
   const { packet } = query;
   const questions = packet.readUInt16BE(4);
   if (questions === 0) return readRecords(query) ?? 'FORMERR';
@@ -81,7 +81,7 @@ function readSections(query: Query): Rcode | undefined {
 }
 
 /** Finds the OPT record, and skips the others. */
-function readRecords(query: Query): Rcode | undefined {
+function readRecords(query: DnsQuery): Rcode | undefined {
   const { packet } = query;
   const records = packet.readUInt16BE(6) + packet.readUInt16BE(8) + packet.readUInt16BE(10);
   if (records > RECORDS_MAX) return 'FORMERR';
@@ -116,7 +116,7 @@ function lastLabelAt(packet: Buffer, start: number): number {
 /** Encoded records, which follow each other in a section. */
 export type Section = { readonly count: number; readonly parts: readonly Uint8Array[] };
 
-export type Response = {
+export type DnsResponse = {
   readonly rcode: Rcode;
   readonly answers?: Section;
   readonly authorities?: Section;
@@ -135,11 +135,11 @@ export function encodeRecord(record: Answer): Buffer {
 const OPT = encodeRecord({ type: 'OPT', name: '.', udpPayloadSize: EDNS_BYTES } as Answer);
 
 /** Returns how many bytes are left for records in a response of `bytesMax`. */
-export const roomIn = (query: Query, bytesMax: number): number =>
+export const roomIn = (query: DnsQuery, bytesMax: number): number =>
   bytesMax - query.end - (query.ednsFlags === undefined ? 0 : OPT.length);
 
 /** The question is copied, because resolvers check that its case is as they sent it. */
-export function writeResponse(query: Query, response: Response): Buffer {
+export function writeResponse(query: DnsQuery, response: DnsResponse): Buffer {
   const { packet, end, ednsFlags } = query;
   const { answers, authorities, additionals } = response;
   const sections = [answers, authorities, additionals];

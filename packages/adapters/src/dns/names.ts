@@ -40,7 +40,7 @@ const MARKER = /^(?:ns|cluster|tag)$/i;
 const TARGETS = 'addr';
 const TARGET = /^(?:(\d+-\d+-\d+-\d+)|([\da-f]{32}))-\d{1,5}$/i;
 
-/** Parses the `name` of a `Query`. */
+/** Parses the `name` of a `DnsQuery`. */
 export function parseName(wire: string): Name {
   const labels: string[] = [];
   for (let at = 0; at < wire.length; at += wire.charCodeAt(at) + 1)

@@ -4,8 +4,8 @@ import type { Steps } from '@muster/base';
 import { hostAndPort, type Instance } from '@muster/contract';
 import type { Snapshot } from '@muster/registry';
 import { computeShares, findCatchAll } from '@muster/services';
-import { BestRanked, type Endpoint, findEndpoints, rankInstance } from '../shared/endpoints.ts';
-import { encodeRecord, MESSAGE_BYTES_MAX, type Response, type Section } from './message.ts';
+import { BestRanked, findEndpoints, type InstanceEndpoint, rankInstance } from '../shared/endpoints.ts';
+import { type DnsResponse, encodeRecord, MESSAGE_BYTES_MAX, type Section } from './message.ts';
 import { formatTarget, isTag, type ServiceName } from './names.ts';
 
 /** Resolvers must not keep an instance that has begun to drain. */
@@ -100,7 +100,7 @@ export const addressRecord = (name: string, data: string): Buffer =>
 /** Encodes the instances that the SDK would call among those with the name's tags and cluster. */
 export function* buildRecords(snapshot: Snapshot, asked: ServiceName): Steps<ServiceRecords> {
   const endpoints = yield* endpointsWith(snapshot, asked);
-  const byFamily: Record<Endpoint['family'], Buffer[]> = { 0: [], 4: [], 6: [] };
+  const byFamily: Record<InstanceEndpoint['family'], Buffer[]> = { 0: [], 4: [], 6: [] };
   const srv: Buffer[] = [];
   const targets: Buffer[] = [];
   const hosts = new Set<string>();
@@ -141,7 +141,7 @@ const NONE = new RecordSet([]);
 const toRecordSet = (records: readonly Buffer[]): RecordSet =>
   records.length === 0 ? NONE : new RecordSet(records);
 
-function* endpointsWith(snapshot: Snapshot, { tags, cluster }: ServiceName): Steps<Endpoint[]> {
+function* endpointsWith(snapshot: Snapshot, { tags, cluster }: ServiceName): Steps<InstanceEndpoint[]> {
   const { entries } = yield* snapshot.instances(cluster ? { cluster } : {});
   const hasTags = (instance: Instance) =>
     tags.every((label) => instance.tags.some((tag) => isTag(label, tag)));
@@ -153,7 +153,7 @@ function* endpointsWith(snapshot: Snapshot, { tags, cluster }: ServiceName): Ste
   }
   const shares = computeShares(findCatchAll(snapshot.states[0]?.routes), best.routable);
   const weights = shares && toUnits(shares);
-  const merged = new Map<string, Endpoint>();
+  const merged = new Map<string, InstanceEndpoint>();
   for (const [i, instance] of (shares ? best.routable : best.items).entries()) {
     if (i % STEP === STEP - 1) yield;
     for (const endpoint of findEndpoints(instance, snapshot, weights && (weights.get(instance) ?? 0))) {
@@ -178,7 +178,7 @@ function toUnits(shares: ReadonlyMap<Instance, number>): ReadonlyMap<Instance, n
 }
 
 /** Small whole weights keep their exact ratios. Others are scaled so that the largest becomes the largest possible. */
-function createScale(endpoints: readonly Endpoint[]): (weight: number) => number {
+function createScale(endpoints: readonly InstanceEndpoint[]): (weight: number) => number {
   const most = endpoints.reduce((max, { weight }) => Math.max(max, weight), 0);
   const isExact = most <= WEIGHT_UNITS_MAX && endpoints.every(({ weight }) => Number.isInteger(weight));
   return (weight) =>
@@ -186,7 +186,7 @@ function createScale(endpoints: readonly Endpoint[]): (weight: number) => number
 }
 
 /** Leaves out the targets' addresses first. Only if that is not enough does it leave out instances, and say so. */
-export function buildSrvResponse({ srv, targets }: ServiceRecords, room: number): Response {
+export function buildSrvResponse({ srv, targets }: ServiceRecords, room: number): DnsResponse {
   const answers = srv.first(room);
   if (srv.bytes.length + targets.bytes.length <= room)
     return { rcode: 'NOERROR', answers, additionals: targets.first(room) };

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, isIPv6, type Server } from 'node:net';
 import { isLoopbackHost, waitAtMost, withBrackets } from '@muster/base';
 import { bind, bindRefusal, tcpAddress } from '@muster/http-server';
-import type { Listener } from '../shared/context.ts';
+import type { AdapterListener } from '../shared/context.ts';
 import { SendBatch } from '../shared/send-batch.ts';
 import { EDNS_BYTES } from './message.ts';
 import { TcpConnection, type TcpContext } from './tcp.ts';
@@ -25,7 +25,7 @@ const UNSENT_MAX = 1024;
 const BIND_ATTEMPTS = 10;
 
 /** Serves the zone `muster` on every address, or on none. Throws `StartRefused` if one is not available. */
-export async function openDns(options: DnsOptions): Promise<Listener & Pick<Zone, 'totals'>> {
+export async function openDns(options: DnsOptions): Promise<AdapterListener & Pick<Zone, 'totals'>> {
   const zone = new Zone(options);
   const batch = new SendBatch(options.clock);
   const bound: { readonly tcp: Server; readonly udp: Awaited<ReturnType<typeof bindUdp>> }[] = [];

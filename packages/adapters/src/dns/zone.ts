@@ -8,11 +8,11 @@ import type { Credentials } from '@muster/registry';
 import type { AdapterContext } from '../shared/context.ts';
 import { Lookup, type Resolution } from './lookup.ts';
 import {
+  type DnsQuery,
+  type DnsResponse,
   encodeRecord,
   MESSAGE_BYTES_MAX,
-  type Query,
   type Rcode,
-  type Response,
   readQuery,
   roomIn,
   type Section,
@@ -58,8 +58,8 @@ const SOA = toSection(
     data: { mname: ZONE, rname: 'nobody.invalid', ...TIMERS },
   }),
 );
-const NODATA: Response = { rcode: 'NOERROR', authorities: SOA };
-const NXDOMAIN: Response = { rcode: 'NXDOMAIN', authorities: SOA };
+const NODATA: DnsResponse = { rcode: 'NOERROR', authorities: SOA };
+const NXDOMAIN: DnsResponse = { rcode: 'NXDOMAIN', authorities: SOA };
 
 export class Zone {
   /** The responses so far. */
@@ -97,14 +97,14 @@ export class Zone {
     return this.#conclude(name, stale, query, asker);
   }
 
-  async #answerLater(name: ServiceName, query: Query, asker: Asker, client: ClientId): Promise<void> {
+  async #answerLater(name: ServiceName, query: DnsQuery, asker: Asker, client: ClientId): Promise<void> {
     const found = await this.#lookup.find(name, client).catch((error) => KvError.from(error));
     const scheduler = getScheduler(this.#options.clock);
     if (scheduler.shouldYield) await scheduler.yield(client);
     this.#conclude(name, found, query, asker);
   }
 
-  #conclude(name: ServiceName, found: Resolution | KvError, query: Query, asker: Asker): undefined {
+  #conclude(name: ServiceName, found: Resolution | KvError, query: DnsQuery, asker: Asker): undefined {
     if (!(found instanceof KvError))
       return this.#send(query, asker, buildServiceResponse(name, found, query, asker, this.#options.clock));
     const rcode = isRefusal(found) ? 'REFUSED' : 'SERVFAIL';
@@ -118,7 +118,7 @@ export class Zone {
     return this.#send(query, asker, { rcode });
   }
 
-  #send(query: Query, asker: Asker, response: Response): undefined {
+  #send(query: DnsQuery, asker: Asker, response: DnsResponse): undefined {
     const totals = this.totals[asker.transport];
     totals[response.rcode] = (totals[response.rcode] ?? 0) + 1;
     asker.send(writeResponse(query, response));
@@ -135,7 +135,7 @@ export class Zone {
   }
 }
 
-function buildFixedResponse(name: Exclude<Name, ServiceName>, type: number): Response {
+function buildFixedResponse(name: Exclude<Name, ServiceName>, type: number): DnsResponse {
   if (name.kind === 'foreign') return { rcode: 'REFUSED' };
   if (name.kind === 'absent') return NXDOMAIN;
   if (name.kind === 'apex' && type === TYPE.NS) return { rcode: 'NOERROR', answers: NS };
@@ -149,10 +149,10 @@ function buildFixedResponse(name: Exclude<Name, ServiceName>, type: number): Res
 function buildServiceResponse(
   name: ServiceName,
   found: Resolution,
-  query: Query,
+  query: DnsQuery,
   asker: Asker,
   clock: Clock,
-): Response {
+): DnsResponse {
   if (typeof found === 'string') {
     const isParent = name.isParent || (found === 'parent' && !name.isSrv);
     return isParent ? NODATA : NXDOMAIN;

@@ -3,7 +3,7 @@ import { utf8 } from '@muster/base';
 import { type Metric, Registry } from 'prom-client';
 
 /** One line of a scrape. */
-export type Sample = {
+export type MetricSample = {
   /** The name of the series, if it has a suffix such as a histogram's `_bucket`. The default is the family's name. */
   readonly metricName?: string;
   readonly labels: Readonly<Record<string, string | number>>;
@@ -15,7 +15,7 @@ export type MetricFamily = {
   readonly name: string;
   readonly help: string;
   readonly type: 'counter' | 'gauge' | 'histogram';
-  readonly values: readonly Sample[];
+  readonly values: readonly MetricSample[];
 };
 
 /** Returns the families that have samples, in Prometheus' text format. */

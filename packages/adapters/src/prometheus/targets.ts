@@ -1,7 +1,7 @@
 /** Instances as target groups of Prometheus' HTTP service discovery (`http_sd_configs`). */
 import { waitAtMost, withBrackets } from '@muster/base';
 import { hostAndPort, type Instance, KvError, unless } from '@muster/contract';
-import type { Listing, Registry, ServiceQuery, Snapshot } from '@muster/registry';
+import type { CatalogListing, Registry, ServiceQuery, Snapshot } from '@muster/registry';
 
 /** A chunk covers about this much of the catalog, which takes about a millisecond to encode. */
 const CHUNK_BYTES = 64 * 1024;
@@ -47,7 +47,7 @@ export async function readConfirmed({ cache, context }: Registry, query: Service
  */
 export function* encodeTargetGroups(
   ns: string,
-  listings: readonly Listing<Instance>[],
+  listings: readonly CatalogListing<Instance>[],
 ): Generator<string, void> {
   let chunk = '[';
   let before = '';

@@ -3,7 +3,7 @@
 import type { Registry, VersionTotal } from '@muster/registry';
 import { classifyService } from '@muster/services';
 import type { NamespaceState } from './counts.ts';
-import type { MetricFamily, Sample } from './families.ts';
+import type { MetricFamily, MetricSample } from './families.ts';
 
 const BUCKETS_SECONDS = [0.001, 0.005, 0.025, 0.1, 0.25, 1, 2.5, 10];
 const LATENCY = 'muster_traffic_latency_seconds';
@@ -49,7 +49,7 @@ function sampleProblems(
   table: Registry['traffic'],
   { ns, known }: NamespaceState,
   totals: readonly VersionTotal[],
-): Sample[] {
+): MetricSample[] {
   const called = new Set(totals.filter((total) => total.ns === ns).map(({ service }) => service));
   return [...called].flatMap((service) => {
     const problems = table.listProblems(ns, service);
@@ -64,14 +64,14 @@ function sampleProblems(
 function sampleCounter(
   totals: readonly VersionTotal[],
   counter: 'calls' | 'errors' | 'noInstance',
-): Sample[] {
+): MetricSample[] {
   return totals.map(({ ns, service, version, counters }) => ({
     labels: { ns, service, version },
     value: counters[counter],
   }));
 }
 
-function sampleLatency({ ns, service, version, counters }: VersionTotal): Sample[] {
+function sampleLatency({ ns, service, version, counters }: VersionTotal): MetricSample[] {
   const latencies = [...counters.listLatencies()];
   const countUpTo = (most: number) =>
     latencies.reduce((sum, [seconds, count]) => sum + (seconds <= most ? count : 0), 0);

@@ -18,7 +18,7 @@ export type AdapterContext = {
 };
 
 /** An adapter that listens. */
-export type Listener = {
+export type AdapterListener = {
   /** The bound addresses, as `host:port`. */
   readonly addresses: readonly string[];
   /** Stops listening, sends waiting clients elsewhere, and cuts off what is left after `graceMs`. */

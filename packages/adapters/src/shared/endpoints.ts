@@ -4,7 +4,7 @@ import type { Snapshot } from '@muster/registry';
 import { explainExclusion, getPriority, isServing, PRIORITIES } from '@muster/services';
 
 /** A place that can get calls. */
-export type Endpoint = {
+export type InstanceEndpoint = {
   /** A lowercase host name or an IP address, without brackets. `localhost` has become 127.0.0.1. */
   readonly host: string;
   /** 0 for a host name. */
@@ -49,11 +49,15 @@ export class BestRanked<T> {
  * Returns where an instance listens. A name that the server has resolved gives each of its addresses, which share the
  * weight. Several instances may have the same host and port.
  */
-export function findEndpoints(instance: Instance, { hosts }: Snapshot, weight = instance.weight): Endpoint[] {
+export function findEndpoints(
+  instance: Instance,
+  { hosts }: Snapshot,
+  weight = instance.weight,
+): InstanceEndpoint[] {
   const { host: name, port } = hostAndPort(instance) ?? {};
   if (name === undefined) return [];
   const resolved = name === 'localhost' ? ['127.0.0.1'] : hosts?.get(name);
   return (resolved?.length ? resolved : [name]).map((host, _, { length }) => {
-    return { host, family: isIP(host) as Endpoint['family'], port, weight: weight / length };
+    return { host, family: isIP(host) as InstanceEndpoint['family'], port, weight: weight / length };
   });
 }

@@ -114,10 +114,10 @@ function buildRoutes(match: Branch['match'], destination: object, affinity?: Bra
   ];
 }
 
-export type Protocol = 'HTTP/1.1' | 'HTTP/2' | 'other';
+export type UpstreamProtocol = 'HTTP/1.1' | 'HTTP/2' | 'other';
 
 /** Returns what the scheme of a service's first instance says, or `undefined` if it has none. Local ones come first. */
-export function findProtocol({ states }: Snapshot): Protocol | undefined {
+export function findProtocol({ states }: Snapshot): UpstreamProtocol | undefined {
   const all = states[0]?.instances ?? [];
   const instance = (all.find(({ value }) => !value.cluster) ?? all[0])?.value;
   if (instance === undefined) return undefined;
@@ -130,7 +130,7 @@ export function findProtocol({ states }: Snapshot): Protocol | undefined {
 export function encodeProxyCluster(
   service: string,
   target: string,
-  protocol: Protocol,
+  protocol: UpstreamProtocol,
 ): Uint8Array | undefined {
   if (protocol === 'other') return undefined;
   const http2 = { http2ProtocolOptions: {} };

@@ -6,7 +6,7 @@ import { type CallStream, GrpcStatus, type StreamSession } from '@muster/etcd';
 import { type GrpcRoute, GrpcServer, type GrpcServerOptions } from '@muster/etcd/grpc-server';
 import { ClientPort } from '@muster/http-server';
 import type { Credentials } from '@muster/registry';
-import type { AdapterContext, Listener } from '../shared/context.ts';
+import type { AdapterContext, AdapterListener } from '../shared/context.ts';
 import { AdsSession, type SessionHost } from './session.ts';
 
 export type XdsOptions = {
@@ -19,7 +19,7 @@ export type XdsOptions = {
 };
 
 /** `stats` has the open streams, and the responses that clients have rejected so far. */
-type XdsListener = Listener & { readonly stats: Readonly<SessionHost['stats']> };
+type XdsListener = AdapterListener & { readonly stats: Readonly<SessionHost['stats']> };
 
 const SERVICE = 'envoy.service.discovery.v3.AggregatedDiscoveryService';
 /** A request cannot be decoded in steps. This leaves room for a thousand long names. */

@@ -7,7 +7,7 @@ import { hostAndPort, type Instance } from '@muster/contract';
 import { encodeFramed, type GrpcStatus } from '@muster/etcd';
 import type { Snapshot } from '@muster/registry';
 import { type CompiledRoute, computeShares, computeSlowStart, isServing } from '@muster/services';
-import { BestRanked, type Endpoint, findEndpoints, rankInstance } from '../shared/endpoints.ts';
+import { BestRanked, findEndpoints, type InstanceEndpoint, rankInstance } from '../shared/endpoints.ts';
 import {
   ClusterLoadAssignmentSchema,
   ClusterSchema,
@@ -97,7 +97,7 @@ function listUsable(instance: Instance, snapshot: Snapshot): readonly Encoded[] 
 }
 
 function toEncoded(
-  { host: address, port: portValue = 0, family, weight }: Endpoint,
+  { host: address, port: portValue = 0, family, weight }: InstanceEndpoint,
   instance: Instance,
 ): Encoded | undefined {
   if (family === 0 || portValue < 1 || portValue > 65_535) return undefined;
@@ -248,46 +248,46 @@ function* applyShares(route: CompiledRoute, endpoints: readonly Encoded[]): Step
 }
 
 /** A `DiscoveryResponse` with gRPC's prefix. Its nonce and version are a digest, so any stream can be sent the same frame. */
-export type Response = { readonly nonce: string; readonly frame: Buffer };
+export type XdsResponse = { readonly nonce: string; readonly frame: Buffer };
 
-export function buildResponse(typeUrl: string, values: readonly Uint8Array[]): Response {
+export function buildResponse(typeUrl: string, values: readonly Uint8Array[]): XdsResponse {
   return framed({ typeUrl, resources: values.map((value) => ({ typeUrl, value })) });
 }
 
 /** An assignment without endpoints fails calls at once. */
-export const buildEmptyResponse = (name: string): Response =>
+export const buildEmptyResponse = (name: string): XdsResponse =>
   buildResponse(ASSIGNMENT, [encoded(ClusterLoadAssignmentSchema, { clusterName: name })]);
 
 /**
  * Stands in for an empty assignment, which grpc-java 1.85.1 acknowledges while it goes on calling its old endpoints. Nothing
  * can listen on port 0, so calls fail at once.
  */
-export function buildUnreachableResponse(name: string): Response {
+export function buildUnreachableResponse(name: string): XdsResponse {
   const nowhere = encodeEndpoint({ address: '127.0.0.1', portValue: 0 }, 1);
   const endpoints = [encodeLocality('no instance', 1, [nowhere])];
   return buildResponse(ASSIGNMENT, [encoded(ClusterLoadAssignmentSchema, { clusterName: name, endpoints })]);
 }
 
 /** Says why an assignment is missing, as in gRPC's proposal A88. Clients that do not know it see an empty response. */
-export function buildErrorResponse(name: string, { code, message }: GrpcStatus): Response {
+export function buildErrorResponse(name: string, { code, message }: GrpcStatus): XdsResponse {
   const resourceErrors = [{ resourceName: { name }, errorDetail: { code, message } }];
   return framed({ typeUrl: ASSIGNMENT, resourceErrors });
 }
 
 /** Joins responses of one type without encoding them again. Protobuf appends their resources, and keeps the last nonce. */
-export function mergeResponses(responses: readonly Response[], nonce: string): Response {
+export function mergeResponses(responses: readonly XdsResponse[], nonce: string): XdsResponse {
   return joinParts(
     responses.map(({ frame }) => frame.subarray(GRPC_PREFIX_BYTES)),
     nonce,
   );
 }
 
-function framed(fields: MessageInitShape<typeof DiscoveryResponseSchema>): Response {
+function framed(fields: MessageInitShape<typeof DiscoveryResponseSchema>): XdsResponse {
   const body = encoded(DiscoveryResponseSchema, fields);
   return joinParts([body], createHash('sha256').update(body).digest('hex').slice(0, 16));
 }
 
-function joinParts(parts: readonly Uint8Array[], nonce: string): Response {
+function joinParts(parts: readonly Uint8Array[], nonce: string): XdsResponse {
   const message = Buffer.concat([...parts, encoded(DiscoveryResponseSchema, { versionInfo: nonce, nonce })]);
   return { nonce, frame: encodeFramed({ write: (writer) => writer.raw(message), read() {} }, undefined) };
 }

@@ -16,11 +16,11 @@ import {
   encodeListener,
   LISTENER,
   mergeResponses,
-  type Response,
   ROUTES,
+  type XdsResponse,
 } from './resources.ts';
 import { type Branch, SentRoutes } from './routes.ts';
-import { isFatal, Target, type TargetHost, type Version } from './target.ts';
+import { type AssignmentVersion, isFatal, type TargetHost, XdsTarget } from './target.ts';
 import { ENVOY_NAMES_MAX, readSettings, type Settings, Wildcard } from './wildcard.ts';
 
 export type SessionHost = TargetHost & {
@@ -30,13 +30,13 @@ export type SessionHost = TargetHost & {
   readonly findCertificate?: ((name: string) => string | undefined) | undefined;
   readonly observers: Pick<Registry['observers'], 'add'>;
   /** By token and name. */
-  readonly targets: Map<string, Target>;
+  readonly targets: Map<string, XdsTarget>;
   readonly stats: { streams: number; nacks: number };
 };
 
 /** A name that the stream has asked for, as a resource of any type. */
 type Watch = {
-  readonly target: Target;
+  readonly target: XdsTarget;
   /** It has been sent the cluster. */
   hasCluster?: boolean;
   /** The branches that calls take in the last listener that it was sent. */
@@ -45,16 +45,16 @@ type Watch = {
   listed?: readonly Branch[];
   /** The client is known to have no endpoints, not even from an earlier stream. */
   isBlank?: boolean | undefined;
-  sent?: Version | undefined;
+  sent?: AssignmentVersion | undefined;
   /** The last assignment that the client has acknowledged. */
-  accepted?: Version | undefined;
+  accepted?: AssignmentVersion | undefined;
   /** Until the client has answered, it is sent no newer version. */
   isUnanswered?: boolean;
   leave?: ((isLost: boolean) => void) | undefined;
 };
 
 /** An assignment that waits for the client's answer. */
-type Offer = { readonly watch: Watch; readonly version: Version };
+type Offer = { readonly watch: Watch; readonly version: AssignmentVersion };
 
 /** The most names of one type on a stream, and the most responses that wait for its answer. */
 export const NAMES_MAX = 1000;
@@ -256,7 +256,7 @@ export class AdsSession implements StreamSession<Uint8Array> {
     const key = this.#toKey(name);
     const target = targets.getOrInsertComputed(
       key,
-      () => new Target(this.#host, name, token ? { token } : user),
+      () => new XdsTarget(this.#host, name, token ? { token } : user),
     );
     target.listeners.add(this.#onVersion);
     const watch = { target };
@@ -374,7 +374,7 @@ export class AdsSession implements StreamSession<Uint8Array> {
    * Whether the client follows a target's present routes. gRPC acknowledges routes, and then assignments, without applying
    * them until it has the assignment of every branch.
    */
-  #hasRoutes(target: Target): boolean {
+  #hasRoutes(target: XdsTarget): boolean {
     const { name, branches } = target;
     if (this.#envoy) return !this.#wildcard?.hasRoutesFor(name) || this.#routes.isAccepted(name, branches);
     if (!this.#names.get(LISTENER)?.has(name)) return true;
@@ -384,11 +384,11 @@ export class AdsSession implements StreamSession<Uint8Array> {
   /** Names a cluster's assignment. grpc-js 1.14 gets no ring hash, under which it can miss that a connection is ready. */
   #toAssignment = (name: string) => (this.#library.includes('Node') ? name.replace(/^ring~/, '') : name);
 
-  #hasBranches({ name, branches }: Target): boolean {
+  #hasBranches({ name, branches }: XdsTarget): boolean {
     return branches.every(({ label }) => this.#hasEndpoints(this.#toAssignment(label + name)));
   }
 
-  #flushEnvoy(due: readonly Target[]): void {
+  #flushEnvoy(due: readonly XdsTarget[]): void {
     this.#restUntilMs = this.#host.clock.nowMs() + this.#watches.size * REST_MS_PER_TARGET;
     if (this.#isFull) return;
     for (const name of this.#wildcard?.flush(due) ?? []) {
@@ -399,7 +399,7 @@ export class AdsSession implements StreamSession<Uint8Array> {
       this.#due.add(name);
     }
     if (!this.#hasResponded) return;
-    const batch = new Map<Watch, Response>();
+    const batch = new Map<Watch, XdsResponse>();
     let bytes = 0;
     const sendBatch = () => {
       this.#sendOffers(mergeResponses([...batch.values()], `${++this.#batches}`), [...batch.keys()]);
@@ -419,7 +419,7 @@ export class AdsSession implements StreamSession<Uint8Array> {
   }
 
   /** Yields the assignments to send. A name stays due while it has no valid assignment, or its newest is unsent. */
-  *#takeDue(): Generator<readonly [Watch, Response]> {
+  *#takeDue(): Generator<readonly [Watch, XdsResponse]> {
     for (const name of this.#due) {
       const watch = this.#watches.get(name) as Watch;
       const isAsked = this.#names.get(ASSIGNMENT)?.has(name);
@@ -431,7 +431,7 @@ export class AdsSession implements StreamSession<Uint8Array> {
   }
 
   /** Returns the assignment if it can be sent now, which the caller must then do. */
-  #offer(watch: Watch): Response | undefined {
+  #offer(watch: Watch): XdsResponse | undefined {
     const { target } = watch;
     if (target.latest === undefined) return undefined;
     const { version } = target.latest;
@@ -458,10 +458,10 @@ export class AdsSession implements StreamSession<Uint8Array> {
     return isDenied ? buildEmptyResponse(target.name) : target.latest;
   }
 
-  #sendOffers({ nonce, frame }: Response, watches: readonly Watch[]): void {
+  #sendOffers({ nonce, frame }: XdsResponse, watches: readonly Watch[]): void {
     this.#unanswered.set(
       nonce,
-      watches.map((watch) => ({ watch, version: watch.sent as Version })),
+      watches.map((watch) => ({ watch, version: watch.sent as AssignmentVersion })),
     );
     this.#send(frame);
   }

@@ -11,10 +11,10 @@ import {
   KvError,
 } from '@muster/contract';
 import { GrpcStatus } from '@muster/etcd';
-import type { Credentials, ServiceCache, Snapshot, Subscription } from '@muster/registry';
+import type { CacheSubscription, Credentials, ServiceCache, Snapshot } from '@muster/registry';
 import { findCatchAll } from '@muster/services';
 import { takeScope } from '../shared/zone-names.ts';
-import { encodeProxyCluster, findProtocol, type Protocol } from './envoy-resources.ts';
+import { encodeProxyCluster, findProtocol, type UpstreamProtocol } from './envoy-resources.ts';
 import {
   ASSIGNMENT,
   buildEmptyResponse,
@@ -22,7 +22,7 @@ import {
   buildResponse,
   encodeAssignment,
   encodeListener,
-  type Response,
+  type XdsResponse,
 } from './resources.ts';
 import { findLabelled, isHashed, listBranches, NO_BRANCHES, splitLabel } from './routes.ts';
 
@@ -52,7 +52,7 @@ export type TargetHost = {
 };
 
 /** One response about a target's assignment. It lacks the frame, so that a slow client does not keep that in memory. */
-export type Version = {
+export type AssignmentVersion = {
   /** A revision at which the service had these endpoints. It is absent if the response is an error. */
   revision: number | undefined;
 };
@@ -62,7 +62,7 @@ const REWEIGH_MS = 1000;
 const NO_QUORUM = new KvError('NO_LEADER');
 
 /** One target as one user may see it. */
-export class Target {
+export class XdsTarget {
   /** Each is called when there is a new version. */
   readonly listeners = new Set<(name: string) => void>();
   readonly name: string;
@@ -77,12 +77,12 @@ export class Target {
   listener: Uint8Array;
   /** The cluster for Envoy. It outlasts the instances, and is absent if there were none yet, or none that Envoy can call. */
   proxyCluster: Uint8Array | undefined;
-  #protocol: Protocol | undefined;
+  #protocol: UpstreamProtocol | undefined;
   readonly #host: TargetHost;
   readonly #credentials: Credentials | undefined;
-  #subscription: Subscription | undefined;
+  #subscription: CacheSubscription | undefined;
   #release: (() => void) | undefined;
-  #latest: (Response & { readonly version: Version }) | undefined;
+  #latest: (XdsResponse & { readonly version: AssignmentVersion }) | undefined;
   /** What `#latest` was made from. */
   #source: Snapshot | KvError | undefined;
   #isEmpty = false;
@@ -124,7 +124,7 @@ export class Target {
   }
 
   /** Returns the revision up to which a client that has accepted this version knows every change of the endpoints and their shares. */
-  seenWith(version: Version | undefined): number {
+  seenWith(version: AssignmentVersion | undefined): number {
     const state = this.#subscription?.state;
     const revision = this.#revision;
     if (version?.revision === undefined) return 0;
@@ -247,7 +247,7 @@ export class Target {
     this.#publish(buildErrorResponse(this.name, status), undefined);
   }
 
-  #publish({ nonce, frame }: Response, revision: number | undefined): void {
+  #publish({ nonce, frame }: XdsResponse, revision: number | undefined): void {
     if (this.#latest?.nonce === nonce) this.#latest.version.revision = revision;
     else this.#latest = { nonce, frame, version: { revision } };
     for (const listener of this.listeners) listener(this.name);
@@ -276,4 +276,4 @@ export function toReadStatus(
 export const isFatal = (status: GrpcStatus | undefined): boolean =>
   status !== undefined && status.code !== GrpcCode.PERMISSION_DENIED;
 
-const getSource = (state: Subscription['state']) => (state instanceof KvError ? state : state?.snapshot);
+const getSource = (state: CacheSubscription['state']) => (state instanceof KvError ? state : state?.snapshot);

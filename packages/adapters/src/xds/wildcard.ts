@@ -8,7 +8,7 @@ import { encodeProxyListener, encodeProxyRoutes, PROXY_NAME } from './envoy-reso
 import type { DiscoveryRequest, Node } from './gen/xds_pb.js';
 import { buildResponse, CLUSTER, LISTENER, ROUTES } from './resources.ts';
 import { type Branch, NO_BRANCHES, type SentRoutes } from './routes.ts';
-import { isFatal, type Target, type TargetHost, toReadStatus } from './target.ts';
+import { isFatal, type TargetHost, toReadStatus, type XdsTarget } from './target.ts';
 
 /** The stream, as a wildcard uses it. Names are those of targets. */
 type WildcardStream = {
@@ -16,7 +16,7 @@ type WildcardStream = {
   readonly source: string | undefined;
   /** Returns the names whose assignments Envoy has asked for. */
   listAssignments(): ReadonlySet<string>;
-  findTarget(name: string): Target | undefined;
+  findTarget(name: string): XdsTarget | undefined;
   /** Whether Envoy has accepted an assignment. */
   hasEndpoints(name: string): boolean;
   readonly routes: SentRoutes;
@@ -107,7 +107,7 @@ export class Wildcard {
    * Sends what Envoy lacks, given the targets that may have changed. Returns the names whose clusters are new or changed,
    * for which Envoy awaits the assignment.
    */
-  flush(due: readonly Target[]): string[] {
+  flush(due: readonly XdsTarget[]): string[] {
     this.#takeBranches(due);
     this.#isOutdated ||= due.some(({ name, proxyCluster }) => proxyCluster !== this.#sent.get(name));
     const changed = this.#isOutdated ? this.#sendClusters() : [];
@@ -121,7 +121,7 @@ export class Wildcard {
     if (this.#timer) this.#host.clock.cancel(this.#timer);
   }
 
-  #takeBranches(due: readonly Target[]): void {
+  #takeBranches(due: readonly XdsTarget[]): void {
     const changed = due.filter(
       ({ name, branches }) =>
         branches !== (this.#branches.get(name) ?? NO_BRANCHES) && name.endsWith(this.#suffix),

@@ -2,17 +2,17 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
-import type { Instance } from '@muster/services';
+import type { KnownInstance } from '@muster/services';
 import { Balancer } from '../pick/balancer.ts';
 import { Target } from '../pick/target.ts';
 import { Operation } from '../route/operation.ts';
 import { Attempt } from './attempt.ts';
 import { Connections } from './connections.ts';
-import { Drains } from './drains.ts';
+import { ConnectionDrains } from './drains.ts';
 
 function isLeftOutAfter(code: string, name = 'Error'): boolean {
   const clock = new ManualClock();
-  const target = new Target({ service: 'orders', id: 'a', url: 'http://a' } as Instance);
+  const target = new Target({ service: 'orders', id: 'a', url: 'http://a' } as KnownInstance);
   const balancer = new Balancer({ clock: clock, prng: new Prng(1) });
   const owner = {
     scheme: 'http' as const,
@@ -30,7 +30,7 @@ function isLeftOutAfter(code: string, name = 'Error'): boolean {
     answered() {},
   };
   new Attempt(
-    { clock, drains: new Drains(clock), record: balancer.record.bind(balancer), recordHead() {} },
+    { clock, drains: new ConnectionDrains(clock), record: balancer.record.bind(balancer), recordHead() {} },
     target,
     new Connections(target.instance, {}),
     owner,

@@ -4,17 +4,17 @@ import { MusterError } from '@muster/contract/client';
 import { isConnectFailure } from '../pick/outlier-detection.ts';
 import type { Target } from '../pick/target.ts';
 import { removePrefix } from '../route/base-path.ts';
-import { parseGrpcTimeoutMs, type RawHeaders, rewriteHeader } from '../transport/headers.ts';
-import type { Call, Upstream } from './call.ts';
+import { type HandlerHeaders, parseGrpcTimeoutMs, rewriteHeader } from '../transport/headers.ts';
+import type { ServiceCall, Upstream } from './call.ts';
 import type { Connections } from './connections.ts';
 import {
   type AttemptState,
   CONSEQUENCES,
   classifyEnding,
   classifyFailure,
+  type FailureFacts,
   isCausedByCaller,
   isHeadersTimeout,
-  type Symptoms,
 } from './failure.ts';
 import { isHtml, setPrivateCookie } from './pages.ts';
 import { ResponseProgress } from './response-progress.ts';
@@ -31,7 +31,7 @@ const DEADLINE_PART = 0.8;
 
 /** The call that an attempt belongs to. */
 type ParentCall = Pick<
-  Call,
+  ServiceCall,
   | 'kind'
   | 'caller'
   | 'isRandom'
@@ -66,7 +66,7 @@ export class Attempt {
   needsOtherTrust = false;
   readonly #trust: Connections['trust'];
   readonly #service: Service;
-  readonly #call: ParentCall & Pick<Call, 'session' | 'visit'>;
+  readonly #call: ParentCall & Pick<ServiceCall, 'session' | 'visit'>;
   #state: AttemptState = 'connecting';
   #response: ResponseProgress | undefined;
   #isOver = false;
@@ -107,7 +107,7 @@ export class Attempt {
   }
 
   /** Throws if the call declines a response, in order to ask another version. */
-  checkAsset(status: number, headers: RawHeaders): void {
+  checkAsset(status: number, headers: HandlerHeaders): void {
     if (this.#call.isBodyWhole && this.#call.declines(status, headers)) throw this.decline();
   }
 
@@ -119,7 +119,7 @@ export class Attempt {
   }
 
   /** Throws if the response is not fit to be passed on. The pool then fails the request. */
-  answered(status: number, headers: RawHeaders): void {
+  answered(status: number, headers: HandlerHeaders): void {
     // An informational response is skipped, because the final response follows it.
     if (this.#response || (status < 200 && status !== 101)) return;
     const nowMs = this.#service.clock.nowMs();
@@ -152,7 +152,7 @@ export class Attempt {
     const { prefix } = this.connections;
     const { session, visit } = this.#call;
     const { instance } = this.target;
-    for (const headers of forms as RawHeaders[]) {
+    for (const headers of forms as HandlerHeaders[]) {
       if (prefix && status >= 300 && status < 400)
         rewriteHeader(headers, 'location', (to) => removePrefix(to, prefix, this.virtualHost));
       if (session)
@@ -168,7 +168,7 @@ export class Attempt {
   }
 
   /** Records that the response is complete. */
-  finished(trailers: RawHeaders = null): void {
+  finished(trailers: HandlerHeaders = null): void {
     this.#end(true);
     this.#response?.completed(this.#service.clock.nowMs());
     this.target.responded();
@@ -212,7 +212,7 @@ export class Attempt {
   }
 
   /** An upgraded connection counts as a request in flight until it closes. `head` was read together with the headers. */
-  upgraded(status: number, headers: RawHeaders, socket: Socket, head?: Buffer): void {
+  upgraded(status: number, headers: HandlerHeaders, socket: Socket, head?: Buffer): void {
     this.answered(status, headers);
     if (this.#response?.isWebSocket) followWebSocket(socket, this.target, this.#service.drains, head);
     this.#call.span?.end();
@@ -250,7 +250,7 @@ export class Attempt {
     if (this.#isOver) return !this.#response;
     this.#end(false);
 
-    const symptoms: Symptoms = {
+    const symptoms: FailureFacts = {
       error,
       state: this.#state,
       hasResponse: this.#response !== undefined,
@@ -264,7 +264,7 @@ export class Attempt {
   }
 
   /** Classifies the failure, and carries out its row of `CONSEQUENCES`. Returns whether the request goes on. */
-  #failBeforeResponse(symptoms: Symptoms): boolean {
+  #failBeforeResponse(symptoms: FailureFacts): boolean {
     const { error, state, isAborted } = symptoms;
     const nowMs = this.#service.clock.nowMs();
     const isLate = isHeadersTimeout(error) || (isAborted && state === 'sent' && this.#recordAbort(nowMs));
@@ -283,7 +283,7 @@ export class Attempt {
     return false;
   }
 
-  #failDuringResponse(response: ResponseProgress, symptoms: Symptoms, isPaused: boolean): void {
+  #failDuringResponse(response: ResponseProgress, symptoms: FailureFacts, isPaused: boolean): void {
     const nowMs = this.#service.clock.nowMs();
     const status = response.incomplete(classifyEnding(symptoms), isPaused, nowMs, this.#hasExpired(nowMs));
     if (!status) this.target.responded();

@@ -10,22 +10,22 @@ import { joinBasePath } from '../route/base-path.ts';
 import { buildLaneHeaders, readLane, type TraceContext } from '../route/lane-headers.ts';
 import type { Operation, RequestKind } from '../route/operation.ts';
 import type { RoutedRequest } from '../route/route.ts';
-import type { Session } from '../route/session.ts';
+import type { StickySession } from '../route/session.ts';
 import type { Visit } from '../route/visit.ts';
-import type { RawHeaders } from '../transport/headers.ts';
+import type { HandlerHeaders } from '../transport/headers.ts';
 import type { AnsweredRequests, RequestOutline } from './answered-requests.ts';
 import { Attempt } from './attempt.ts';
-import type { CallClock, ConnectTimer, Wait } from './connect-timer.ts';
+import type { CallClock, ConnectTimer, ConnectWait } from './connect-timer.ts';
 import type { Connections } from './connections.ts';
 import type { Decoding } from './decompression-errors.ts';
 import type { DedicatedConnection } from './dedicated-connection.ts';
-import type { DrainListener, Drains } from './drains.ts';
+import type { ConnectionDrains, DrainListener } from './drains.ts';
 import { isConnectionFull, isConnectionLost, type Retry } from './failure.ts';
 import { isAssetMissing, isFingerprinted } from './pages.ts';
 import type { RetryBudget } from './retry-budget.ts';
 import type { ServerCheck } from './server-check.ts';
 import type { TrafficMeter } from './traffic-meter.ts';
-import type { InstanceWait, WaitQueue } from './wait-queue.ts';
+import type { InstanceWait, WaitingCalls } from './wait-queue.ts';
 
 /** A request that was sent is retried at most this often. */
 const RETRIES_MAX = 2;
@@ -46,8 +46,8 @@ export type Upstream = Pick<Balancer, 'record' | 'recordHead'> & {
   readonly clock: CallClock;
   readonly budget: RetryBudget;
   readonly connectTimer: ConnectTimer;
-  readonly waitQueue: WaitQueue;
-  readonly drains: Drains;
+  readonly waitQueue: WaitingCalls;
+  readonly drains: ConnectionDrains;
   readonly answered: AnsweredRequests;
   choose(options: ChoiceOptions): Target | undefined;
   /** Chooses a local instance whose version has not been tried, if the rules name versions. `own` is the subset of the call's route. */
@@ -87,13 +87,13 @@ const append = <T>(list: readonly T[], last: T): readonly T[] =>
  *
  * A subclass for each HTTP client moves the bytes: `DispatcherCall` for undici, and the SDK's `AgentCall` for `node:http`.
  */
-export abstract class Call implements RoutedRequest {
+export abstract class ServiceCall implements RoutedRequest {
   readonly scheme: Scheme;
   readonly method: string;
   readonly path: string;
   affinity: string | undefined;
   /** The pool sets the session if the service's rules have `affinity`. */
-  session?: Session | undefined;
+  session?: StickySession | undefined;
   visit?: Visit | undefined;
   /** The pool sets this before the call starts. */
   kind!: RequestKind & { readonly operation: Operation; readonly path: string };
@@ -136,7 +136,7 @@ export abstract class Call implements RoutedRequest {
   #hungUp: Target | undefined;
   /** The instances that were last tried again, for another protocol and for another check of their certificate. */
   #secondChances: { protocol?: Target; trust?: Target } | undefined;
-  #wait: Wait | undefined;
+  #wait: ConnectWait | undefined;
   /** An attempt that is slow to connect, while the call looks for another instance to connect to. */
   #slow: Attempt | undefined;
 
@@ -338,7 +338,7 @@ export abstract class Call implements RoutedRequest {
    * Whether a response is to be dropped, because it lacks an asset that another version may have. No cookie can tell the version of a
    * page that is older than the rollout, comes from a cache or is open in a second tab.
    */
-  declines(status: number, headers: RawHeaders): boolean {
+  declines(status: number, headers: HandlerHeaders): boolean {
     if (this.#subset === undefined || this.#search === 'over') return false;
     if (this.#search === 'running') return status >= 400 || isAssetMissing(status, headers);
     return (

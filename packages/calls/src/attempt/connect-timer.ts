@@ -6,13 +6,13 @@ const CONNECT_ATTEMPT_DELAY_MS = 250;
 export type CallClock = Pick<Clock, 'nowMs' | 'wallMs' | 'schedule' | 'cancel'>;
 
 /** One call's wait for a connection. The waits of a service form a ring, oldest first. */
-export class Wait {
+export class ConnectWait {
   readonly call: { connectToAnother(): void } | undefined;
   readonly sinceMs: number;
-  previous: Wait = this;
-  next: Wait = this;
+  previous: ConnectWait = this;
+  next: ConnectWait = this;
 
-  constructor(call: Wait['call'], sinceMs: number) {
+  constructor(call: ConnectWait['call'], sinceMs: number) {
     this.call = call;
     this.sinceMs = sinceMs;
   }
@@ -32,15 +32,15 @@ export class Wait {
  */
 export class ConnectTimer {
   readonly #clock: CallClock;
-  readonly #ring = new Wait(undefined, 0);
+  readonly #ring = new ConnectWait(undefined, 0);
   #timer: Timer | undefined;
 
   constructor(clock: CallClock) {
     this.#clock = clock;
   }
 
-  start(call: NonNullable<Wait['call']>, nowMs: number): Wait {
-    const wait = new Wait(call, nowMs);
+  start(call: NonNullable<ConnectWait['call']>, nowMs: number): ConnectWait {
+    const wait = new ConnectWait(call, nowMs);
     wait.next = this.#ring;
     wait.previous = this.#ring.previous;
     wait.previous.next = wait;

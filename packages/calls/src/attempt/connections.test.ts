@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Instance } from '@muster/services';
+import type { KnownInstance } from '@muster/services';
 import type { Pool } from 'undici/index.js';
-import { type ConnectionOptions, Connections } from './connections.ts';
+import { Connections, type InstanceConnectionOptions } from './connections.ts';
 
-const open = (url: string, options: ConnectionOptions = {}) =>
-  new Connections({ service: 'orders', id: 'a', url } as Instance, options);
+const open = (url: string, options: InstanceConnectionOptions = {}) =>
+  new Connections({ service: 'orders', id: 'a', url } as KnownInstance, options);
 const getPool = (connections: Connections) => connections.getPool(false) as Pool;
 
 test('the users of an origin share a pool, which any of them renews and the last one closes', () => {

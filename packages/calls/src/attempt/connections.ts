@@ -8,7 +8,7 @@ import { Http2Pool } from '../transport/http2-pool.ts';
 import { INSTANCE_IDLE_MS, RESPONSE_HEAD_BYTES_MAX } from '../transport/node-request.ts';
 import { chooseTrust, guessTrust, type Trust } from './trust.ts';
 
-export type ConnectionOptions = {
+export type InstanceConnectionOptions = {
   /** The namespace that requests name, so that a server of another service can refuse them. Default: `default`. */
   readonly namespace?: string | undefined;
   /** Returns options of `tls.connect` for an instance with an `https` URL, before the first connection to it. */
@@ -53,8 +53,8 @@ export class Connections {
   isClosed = false;
   /** The connections of `node:http`. The first request that needs them creates the agent. */
   agent: { close(): void } | undefined;
-  readonly #openPool: ConnectionOptions['openPool'];
-  readonly #getOwnTls: ConnectionOptions['getOwnTls'];
+  readonly #openPool: InstanceConnectionOptions['openPool'];
+  readonly #getOwnTls: InstanceConnectionOptions['getOwnTls'];
   readonly #serverName: string;
   /** The result of `#getOwnTls` from which `tls` was made. */
   #ownTls: object | undefined;
@@ -66,7 +66,7 @@ export class Connections {
 
   constructor(
     instance: Instance,
-    { namespace, getTls, getOwnTls, openPool }: ConnectionOptions,
+    { namespace, getTls, getOwnTls, openPool }: InstanceConnectionOptions,
     guess = { isHttp2: false },
   ) {
     this.url = instance.url as string;

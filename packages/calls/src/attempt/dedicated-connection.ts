@@ -3,7 +3,7 @@ import https from 'node:https';
 import type { Socket } from 'node:net';
 import type { Off } from '@muster/contract/client';
 import type { Target } from '../pick/target.ts';
-import { closeAfterGrace, type Drains } from './drains.ts';
+import { type ConnectionDrains, closeAfterGrace } from './drains.ts';
 
 /**
  * A connection of HTTP/1.1 that carries the requests of only one client of a proxy, one after another. It is in no shared pool and has
@@ -35,7 +35,7 @@ export class DedicatedConnection {
   }
 
   /** Records the instance that gets a request, and follows its drains. */
-  pin(target: Target, drains: Drains): void {
+  pin(target: Target, drains: ConnectionDrains): void {
     if (!this.#onEnd || target === this.target) return;
 
     const endAfterGrace = closeAfterGrace(this.#onEnd);

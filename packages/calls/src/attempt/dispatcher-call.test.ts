@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { createFixedSource } from '@muster/services/testing';
-import { type CallOptions, REPLAY_BYTES_MAX, readHeader, ServicePool } from '../index.ts';
+import { type DispatcherCallOptions, REPLAY_BYTES_MAX, readHeader, ServicePool } from '../index.ts';
 
 test('a call fails if its body outgrows the recording while it waits for a retry', async (t) => {
   const server = createServer(({ socket }) => socket.destroy()).listen(0, '127.0.0.1');
@@ -35,14 +35,14 @@ test("a proxy's Host is not sent to an instance with TLS at a domain", async () 
     ['https://10.0.0.1', 'orders.muster'],
   ] as const) {
     const sent = Promise.withResolvers<unknown>();
-    const dispatch = ({ headers }: CallOptions) => {
+    const dispatch = ({ headers }: DispatcherCallOptions) => {
       sent.resolve(readHeader(headers as string[], 'host'));
       return true;
     };
     const orders = new ServicePool('orders', createFixedSource('orders', [{ url }]), {
       openPool: () => ({ dispatch, close() {} }),
     });
-    orders.dispatch({ method: 'GET', path: '/', virtualHost: 'orders.muster' } as CallOptions, {});
+    orders.dispatch({ method: 'GET', path: '/', virtualHost: 'orders.muster' } as DispatcherCallOptions, {});
     assert.equal(await sent.promise, expected);
     await orders.close();
   }

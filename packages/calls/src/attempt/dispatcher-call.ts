@@ -3,20 +3,20 @@ import type { Dispatcher } from 'undici';
 import { logsInConnection } from '../transport/connection-login.ts';
 import { type CallHandler, RequestController } from '../transport/handler.ts';
 import { copyHeaders, HOST_PARAMETER, parseGrpcTimeoutMs, readHeader } from '../transport/headers.ts';
-import { dispatchWithNode, needsNode, type ProxyOptions } from '../transport/node-request.ts';
+import { dispatchWithNode, needsNode, type ProxiedRequestOptions } from '../transport/node-request.ts';
 import { RelayedBody } from '../transport/relayed-body.ts';
 import { ReplayableBody } from '../transport/replayable-body.ts';
 import { dispatchOverTcp } from '../transport/tcp-pool.ts';
 import type { RequestOutline } from './answered-requests.ts';
 import type { Attempt } from './attempt.ts';
-import { Call } from './call.ts';
+import { ServiceCall } from './call.ts';
 import { DECODING, type Decoded } from './decompression-errors.ts';
 import type { DedicatedConnection } from './dedicated-connection.ts';
 import { ForwardingHandler } from './forwarding-handler.ts';
 import { HTTPS_DOMAIN } from './trust.ts';
 import { isUndiciTraced, LaneTracing } from './undici-tracers.ts';
 
-export type CallOptions = ProxyOptions & {
+export type DispatcherCallOptions = ProxiedRequestOptions & {
   /** The call prefers the instance at the other end of this connection. */
   readonly dedicated?: DedicatedConnection | undefined;
   /** Requests with the same key go to the same instance while it is serving. */
@@ -41,19 +41,19 @@ const IDEMPOTENT: ReadonlySet<string> = new Set([
 const IDEMPOTENCY_KEYS = ['idempotency-key', 'x-idempotency-key'];
 
 /** Whether its method or an idempotency key makes a request safe to send twice. */
-export const isIdempotent = (call: Call): boolean =>
+export const isIdempotent = (call: ServiceCall): boolean =>
   IDEMPOTENT.has(call.method) || IDEMPOTENCY_KEYS.some((name) => /[^\s,]/.test(call.getHeader(name) ?? ''));
 
 /** A call that `fetch` or another user of undici has dispatched. */
-export class DispatcherCall extends Call {
-  #options: CallOptions;
+export class DispatcherCall extends ServiceCall {
+  #options: DispatcherCallOptions;
   readonly #handler: CallHandler;
   #copied: string[] | undefined;
   #body!: ReplayableBody | RelayedBody;
   #laneTracing: LaneTracing | undefined;
 
   /** A request with an `https:` origin goes only to `https` instances. Otherwise the origin is ignored. */
-  constructor(options: CallOptions, handler: CallHandler & Decoded) {
+  constructor(options: DispatcherCallOptions, handler: CallHandler & Decoded) {
     const { origin, method, path, affinity, scheme } = options;
     super(scheme ?? (/^https:/i.test(String(origin)) ? 'https' : 'http'), method, path, affinity);
     this.decoding = handler[DECODING];
@@ -104,7 +104,7 @@ export class DispatcherCall extends Call {
     this.#copied = this.#headers;
   }
 
-  override start(...how: Parameters<Call['start']>): void {
+  override start(...how: Parameters<ServiceCall['start']>): void {
     try {
       this.#readOptions();
     } catch (error) {

@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@muster/base/testing';
-import { type Instance, instanceIdentity } from '@muster/services';
+import { instanceIdentity, type KnownInstance } from '@muster/services';
 import { createFixedSource } from '@muster/services/testing';
 import { ServicePool } from '../index.ts';
 
 function createService() {
   const clock = new ManualClock();
   const source = createFixedSource('db', [{ url: 'tcp://a:1' }]);
-  const instance = source.all[0] as Instance;
+  const instance = source.all[0] as KnownInstance;
   const pool = new ServicePool('db', source, { clock });
   const draining = new Set<string>();
 
-  const list = (fields: Partial<Instance>) => source.apply({ added: [{ ...instance, ...fields }] });
+  const list = (fields: Partial<KnownInstance>) => source.apply({ added: [{ ...instance, ...fields }] });
   const open = (name: string) =>
     pool.drains.follow(instanceIdentity(instance), () => {
       draining.add(name);

@@ -1,7 +1,7 @@
 /** Decides when the connections that would not end by themselves must leave their instance. Each protocol then chooses a good moment. */
 
 import type { Off } from '@muster/contract/client';
-import { type Instance, instanceIdentity, isServing } from '@muster/services';
+import { instanceIdentity, isServing, type KnownInstance } from '@muster/services';
 import type { CallClock } from './connect-timer.ts';
 import { CUT_REASON } from './finish.ts';
 
@@ -14,7 +14,7 @@ export const STREAMS_MS = 2_000;
 const SECOND_ROUND_MS = 8_000;
 
 /** What a connection knows of its draining instance. */
-export type DrainingInstance = {
+type DrainingInstance = {
   /** The identity of the instance. */
   readonly identity: string;
   /** Whether the instance is stopped under its clients, so that a close from its side no longer shows that an answer is whole. */
@@ -40,7 +40,7 @@ type Drain = {
 };
 
 /** The WebSockets, event streams and TCP connections to one service, and the drains of its instances. Both are kept by instance identity. */
-export class Drains {
+export class ConnectionDrains {
   readonly #clock: CallClock;
   readonly #connections = new Map<string, Set<Connection>>();
   readonly #drains = new Map<string, Drain>();
@@ -68,7 +68,7 @@ export class Drains {
   }
 
   /** Takes an instance's latest registration, and the one before it. */
-  set(instance: Instance, before: Instance | undefined): void {
+  set(instance: KnownInstance, before: KnownInstance | undefined): void {
     const identity = instanceIdentity(instance);
     if (instance.healthReason === CUT_REASON) this.#connections.get(identity)?.forEach(noteCut);
     if (instance.status === 'draining') return this.#noteDrain(identity, instance.weight > 0);
@@ -88,7 +88,7 @@ export class Drains {
   }
 
   /** Drains the present connections to an instance, whatever the registry says of it. */
-  drain(instance: Instance): void {
+  drain(instance: KnownInstance): void {
     this.#connections.get(instanceIdentity(instance))?.forEach(beginDrain);
   }
 

@@ -1,4 +1,4 @@
-import { CONFIRMATION_MS, type Instance, instanceIdentity } from '@muster/services';
+import { CONFIRMATION_MS, instanceIdentity, type KnownInstance } from '@muster/services';
 import { readLane } from '../route/lane-headers.ts';
 import type { RoutedRequest } from '../route/route.ts';
 
@@ -18,7 +18,7 @@ export const PHASE_MS = {
 type Phase = keyof typeof PHASE_MS;
 
 type Expected = {
-  readonly instance: Instance;
+  readonly instance: KnownInstance;
   readonly phase: Phase;
   /** When calls stop waiting for the instance. */
   readonly untilMs: number;
@@ -26,7 +26,7 @@ type Expected = {
 
 const NEVER = Number.NEGATIVE_INFINITY;
 
-function findPhase({ status, url, health, weight, unconfirmed, silent }: Instance): Phase | undefined {
+function findPhase({ status, url, health, weight, unconfirmed, silent }: KnownInstance): Phase | undefined {
   if (silent) return 'silent';
   if (unconfirmed) return 'confirming';
   if (status === 'starting') return url === undefined && health !== 'critical' ? 'announced' : 'checking';
@@ -43,7 +43,7 @@ export class ExpectedInstances {
   #byLane: Map<string | undefined, number> | undefined;
 
   /** Takes an instance's latest registration. Returns whether that changes how long calls wait. */
-  set(instance: Instance, nowMs: number): boolean {
+  set(instance: KnownInstance, nowMs: number): boolean {
     const phase = findPhase(instance);
     if (!phase) return this.delete(instance, instance.status === 'down');
 
@@ -57,7 +57,7 @@ export class ExpectedInstances {
   }
 
   /** Returns whether the instance was expected. */
-  delete(instance: Instance, hasEnded: boolean): boolean {
+  delete(instance: KnownInstance, hasEnded: boolean): boolean {
     const identity = instanceIdentity(instance);
     const known = this.#byIdentity.get(identity);
     if (!known) return false;

@@ -4,15 +4,15 @@ import {
   CONSEQUENCES,
   classifyEnding,
   classifyFailure,
-  type Failure,
+  type FailureFacts,
+  type FailureKind,
   type Retry,
-  type Symptoms,
 } from './failure.ts';
-import type { Ending } from './response-progress.ts';
+import type { Interruption } from './response-progress.ts';
 
-type Given = Partial<Symptoms> & { code?: string; name?: string; isLate?: boolean; isUnread?: boolean };
+type Given = Partial<FailureFacts> & { code?: string; name?: string; isLate?: boolean; isUnread?: boolean };
 
-const toSymptoms = ({ code, name, ...given }: Given): Symptoms => ({
+const toSymptoms = ({ code, name, ...given }: Given): FailureFacts => ({
   error: { code, name },
   state: 'sent',
   hasResponse: false,
@@ -21,7 +21,7 @@ const toSymptoms = ({ code, name, ...given }: Given): Symptoms => ({
   ...given,
 });
 
-const BEFORE_RESPONSE: [given: Given, failure: Failure, status: string | undefined, retry: Retry][] = [
+const BEFORE_RESPONSE: [given: Given, failure: FailureKind, status: string | undefined, retry: Retry][] = [
   [{ state: 'connecting', code: 'ECONNREFUSED' }, 'refused', 'refused', 'unsent'],
   [{ state: 'misdirected' }, 'refused', 'refused', 'unsent'],
   [{ state: 'connecting', code: 'ECONNRESET' }, 'unreachable', 'unreachable', 'unsent'],
@@ -58,7 +58,7 @@ test('every kind of failure has an example', () => {
   );
 });
 
-const DURING_RESPONSE: [Given, Ending][] = [
+const DURING_RESPONSE: [Given, Interruption][] = [
   [{ code: 'ECONNRESET' }, 'cut'],
   [{ name: 'TypeError' }, 'cut'],
   [{ code: 'UND_ERR_BODY_TIMEOUT' }, 'timeout'],

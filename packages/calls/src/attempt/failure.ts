@@ -6,7 +6,7 @@
 import type { CallStatus } from '@muster/contract';
 import { getErrorCode } from '@muster/contract/client';
 import { Http2Code } from '@muster/http2';
-import type { Ending } from './response-progress.ts';
+import type { Interruption } from './response-progress.ts';
 
 /** These errors mean that the request is invalid, so a retry on another instance would fail too. */
 const INVALID_REQUEST_CODES: ReadonlySet<unknown> = new Set([
@@ -33,7 +33,7 @@ const TIMEOUTS: ReadonlySet<unknown> = new Set(['UND_ERR_BODY_TIMEOUT', 'ETIMEDO
 export type AttemptState = 'connecting' | 'overtaken' | 'sent' | 'misdirected' | 'declined';
 
 /** What is known about an attempt at the moment of its failure. */
-export type Symptoms = {
+export type FailureFacts = {
   /** The error of the HTTP client, which may be any value. */
   readonly error: unknown;
   /** How far the attempt had got. */
@@ -47,7 +47,7 @@ export type Symptoms = {
 };
 
 /**
- * Tells `Call.tryNext` how a request may go on. An `unread` request goes to the same instance once more. An `unsent` request goes to
+ * Tells `ServiceCall.tryNext` how a request may go on. An `unread` request goes to the same instance once more. An `unsent` request goes to
  * another instance, and a `sent` request does so only if it is idempotent. A request for a `missing` asset goes to another version.
  */
 export type Retry = 'unread' | 'unsent' | 'sent' | 'missing' | 'never';
@@ -98,17 +98,17 @@ const TABLE = {
 } as const satisfies Record<string, Consequences>;
 
 /** A kind of failure before the headers of a response. */
-export type Failure = keyof typeof TABLE;
-export const CONSEQUENCES: Readonly<Record<Failure, Consequences>> = TABLE;
+export type FailureKind = keyof typeof TABLE;
+export const CONSEQUENCES: Readonly<Record<FailureKind, Consequences>> = TABLE;
 
 /**
  * Classifies a failure before the headers of a response. `isLate` means that the response was overdue. `isUnread` means that the
  * instance has not processed the request, and may do so if it is sent again.
  */
 export function classifyFailure(
-  symptoms: Symptoms,
+  symptoms: FailureFacts,
   { isLate, isUnread }: { readonly isLate: boolean; readonly isUnread: boolean },
-): Failure {
+): FailureKind {
   if (isCausedByCaller(symptoms)) return classifyCallersFailure(symptoms, isLate);
   if (symptoms.state === 'declined') return 'declined';
   if (isUnread) return 'unread';
@@ -121,7 +121,7 @@ export function classifyFailure(
   return isLate ? 'timeout' : 'reset';
 }
 
-function classifyCallersFailure(symptoms: Symptoms, isLate: boolean): Failure {
+function classifyCallersFailure(symptoms: FailureFacts, isLate: boolean): FailureKind {
   const { state, isAborted } = symptoms;
   if (isAborted && state === 'sent') return isLate ? 'deadlineExceeded' : 'cancelled';
   if (isAborted || state === 'overtaken') return 'abandoned';
@@ -129,13 +129,19 @@ function classifyCallersFailure(symptoms: Symptoms, isLate: boolean): Failure {
 }
 
 /** Classifies a failure after the headers of a response. It is never retried, and `ResponseProgress.incomplete` gives its status. */
-export function classifyEnding(symptoms: Symptoms): Ending {
+export function classifyEnding(symptoms: FailureFacts): Interruption {
   if (isTimeout(symptoms.error)) return 'timeout';
   return isCausedByCaller(symptoms) || isExhausted(symptoms.error) ? 'cancelled' : 'cut';
 }
 
 /** Whether the caller has left, or has made a request that would fail at any instance. */
-export function isCausedByCaller({ error, state, hasResponse, isAborted, hasBodyFailed }: Symptoms): boolean {
+export function isCausedByCaller({
+  error,
+  state,
+  hasResponse,
+  isAborted,
+  hasBodyFailed,
+}: FailureFacts): boolean {
   const code = getErrorCode(error);
   if (isAborted || hasBodyFailed || INVALID_REQUEST_CODES.has(code)) return true;
 
@@ -154,7 +160,7 @@ const isTimeout = (error: unknown) =>
 
 const isExhausted = (error: unknown) => LOCAL_RESOURCE_CODES.has(getErrorCode(error));
 
-const isRefused = ({ state, error }: Symptoms) =>
+const isRefused = ({ state, error }: FailureFacts) =>
   state === 'misdirected' || (state === 'connecting' && getErrorCode(error) === 'ECONNREFUSED');
 
 const getErrorName = (error: unknown) => (error as { name?: unknown } | null | undefined)?.name;

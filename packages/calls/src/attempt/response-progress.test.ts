@@ -1,13 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { RawHeaders } from '../transport/headers.ts';
-import { type Ending, ResponseProgress } from './response-progress.ts';
+import type { HandlerHeaders } from '../transport/headers.ts';
+import { type Interruption, ResponseProgress } from './response-progress.ts';
 
 const SSE = { 'content-type': 'text/event-stream' };
 const SIZED = [Buffer.from('Content-Length'), Buffer.from('9')];
 
 /** The headers arrive after 10 ms. The numbers are the times of the last data and of the end. */
-const CASES: Record<string, [RawHeaders, number, number, Ending | `paused ${Ending}`, string]> = {
+const CASES: Record<
+  string,
+  [HandlerHeaders, number, number, Interruption | `paused ${Interruption}`, string]
+> = {
   'a body that is cut': [{}, 10, 11, 'cut', 'reset'],
   'a body that is cut after a long silence': [{}, 10, 60_000, 'cut', 'reset'],
   'a long download that is cut': [SIZED, 60_000, 60_000, 'cut', 'reset'],
@@ -30,7 +33,7 @@ for (const [what, [headers, dataMs, endMs, how, expected]] of Object.entries(CAS
   test(`${what} counts as ${expected}`, () => {
     const progress = new ResponseProgress(200, headers, 0, 10);
     progress.received(dataMs);
-    const ending = how.replace('paused ', '') as Ending;
+    const ending = how.replace('paused ', '') as Interruption;
     assert.equal(progress.incomplete(ending, ending !== how, endMs) ?? 'a success', expected);
   });
 }
@@ -40,7 +43,7 @@ test('a stream that has brought nothing when its time runs out counts as a timeo
 });
 
 test('a gRPC response has the status of its trailers or headers, and fails without one', () => {
-  const read = (headers: object, trailers: RawHeaders) =>
+  const read = (headers: object, trailers: HandlerHeaders) =>
     new ResponseProgress(200, { 'content-type': 'application/grpc', ...headers }, 0, 1).readStatus(trailers);
   assert.deepEqual(
     [read({}, { 'grpc-status': '0' }), read({ 'grpc-status': '12' }, null), read({}, null)],

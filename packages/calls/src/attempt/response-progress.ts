@@ -1,5 +1,5 @@
 import { type CallStatus, GrpcCode, type ReportRow } from '@muster/contract';
-import { MISDIRECTED, type RawHeaders, readHeader, SERVICE_HEADER } from '../transport/headers.ts';
+import { type HandlerHeaders, MISDIRECTED, readHeader, SERVICE_HEADER } from '../transport/headers.ts';
 
 /** A streamed response or a WebSocket that has lasted this long is a success, however it ends. */
 const STREAM_STABLE_MS = 5_000;
@@ -7,7 +7,7 @@ const STREAM_STABLE_MS = 5_000;
 const AT_ONCE_MS = 50;
 
 /** The cause that ended a response before it was complete: the caller cancelled it, a timeout expired, or the connection was cut. */
-export type Ending = 'cancelled' | 'timeout' | 'cut';
+export type Interruption = 'cancelled' | 'timeout' | 'cut';
 
 /** Responses of these types may be silent for any length of time. */
 const STREAM_TYPES =
@@ -28,7 +28,7 @@ export const GRPC_STATUSES = Object.keys(GrpcCode);
 const CODINGS_MAX = 2;
 
 /** Throws if the head of a response that is no upgrade is not fit to be passed on. The pool then fails the request. */
-export function checkHead(status: number, headers: RawHeaders): void {
+export function checkHead(status: number, headers: HandlerHeaders): void {
   if (status === 101) throw new Error('the instance switched protocols although no upgrade took place');
   const codings = readHeader(headers, 'content-encoding')?.split(',').length ?? 0;
   if (codings > CODINGS_MAX)
@@ -42,7 +42,7 @@ export class ResponseProgress {
   readonly status: number;
   /** The time from the request to the headers. */
   readonly latencyMs: number;
-  readonly #headers: RawHeaders;
+  readonly #headers: HandlerHeaders;
   readonly #beganMs: number;
   /** The time at which the last part arrived. */
   heardMs: number;
@@ -54,7 +54,7 @@ export class ResponseProgress {
   #messageBytes = 0;
   #completedMs: number | undefined;
 
-  constructor(status: number, headers: RawHeaders, sinceMs: number, nowMs: number) {
+  constructor(status: number, headers: HandlerHeaders, sinceMs: number, nowMs: number) {
     this.status = status;
     this.latencyMs = nowMs - sinceMs;
     this.#headers = headers;
@@ -107,7 +107,7 @@ export class ResponseProgress {
   }
 
   /** Returns the status of a response that has ended well. gRPC sends its failures with the HTTP status 200, and without `grpc-status` it has failed. */
-  readStatus(trailers: RawHeaders): CallStatus {
+  readStatus(trailers: HandlerHeaders): CallStatus {
     const code = readHeader(trailers, 'grpc-status') ?? this.#header('grpc-status');
     if (code === undefined && !this.#isGrpc) return String(this.status);
     return GRPC_STATUSES[Number(code)] ?? 'UNKNOWN';
@@ -139,7 +139,12 @@ export class ResponseProgress {
    * Returns the status of a response that did not complete, or `undefined` if that is no fault of the instance. `isPaused` means that
    * the caller was not reading, so the instance could not send more. `hasExpired` means that the deadline of a gRPC call has passed.
    */
-  incomplete(ending: Ending, isPaused: boolean, nowMs: number, hasExpired = false): CallStatus | undefined {
+  incomplete(
+    ending: Interruption,
+    isPaused: boolean,
+    nowMs: number,
+    hasExpired = false,
+  ): CallStatus | undefined {
     if (isPaused) return undefined;
 
     const flowedMs = this.heardMs - this.#beganMs;
@@ -154,7 +159,7 @@ export class ResponseProgress {
   }
 
   /** The end of a stream is no failure: a caller leaves when it has got enough, and proxies often cut streams that have lasted long. */
-  #isEndOfStream(ending: Ending, flowedMs: number, nowMs: number): boolean {
+  #isEndOfStream(ending: Interruption, flowedMs: number, nowMs: number): boolean {
     const hasLength = this.#header('content-length') !== undefined;
     const isStream = !hasLength && (this.isLabelledStream || flowedMs >= STREAM_STABLE_MS);
     if (!isStream) return false;

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@muster/base/testing';
-import type { Instance } from '@muster/services';
+import type { KnownInstance } from '@muster/services';
 import { createFixedSource } from '@muster/services/testing';
 import { type CallHandler, RequestController, ServicePool } from '../index.ts';
 
 const { url: _url, ...ANNOUNCED } = createFixedSource('orders', [{ url: '', id: 'a', status: 'starting' }])
-  .all[0] as Instance;
+  .all[0] as KnownInstance;
 
 /** Every instance refuses connections. */
-function createPool(...statuses: Instance['status'][]) {
+function createPool(...statuses: KnownInstance['status'][]) {
   const clock = new ManualClock();
   const seen = { attempts: 0, errors: [] as string[] };
   const refusal = Object.assign(new Error('refused'), { code: 'ECONNREFUSED' });
@@ -38,7 +38,7 @@ function createPool(...statuses: Instance['status'][]) {
     await undefined;
     return seen.errors.splice(0);
   };
-  const list = (fields: Partial<Instance>) => source.apply({ added: [{ ...ANNOUNCED, ...fields }] });
+  const list = (fields: Partial<KnownInstance>) => source.apply({ added: [{ ...ANNOUNCED, ...fields }] });
   const removeAll = () =>
     source.apply({ removed: source.all.map((instance) => ({ instance, reason: 'deregistered' })) });
   return { pool, source, seen, call, list, removeAll };
@@ -95,7 +95,7 @@ function createCrashingPool(bytesRead: number) {
     close() {},
   });
   const pool = new ServicePool('orders', source, { clock, waits: true, openPool });
-  const [crashing] = source.all as [Instance];
+  const [crashing] = source.all as [KnownInstance];
 
   /** Sends a request, lets the supervisor report the crash after `reportMs`, and returns what became of the request. */
   return async (method: string, reportMs: number) => {

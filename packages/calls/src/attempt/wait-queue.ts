@@ -1,5 +1,5 @@
 import type { Off } from '@muster/contract/client';
-import type { Change, Instance } from '@muster/services';
+import type { KnownInstance, SourceChange } from '@muster/services';
 import type { RoutedRequest } from '../route/route.ts';
 import type { CallClock } from './connect-timer.ts';
 import { ExpectedInstances, PHASE_MS } from './expected-instances.ts';
@@ -40,7 +40,7 @@ type Waiter = {
 };
 
 /** Holds the calls that have reached nobody. They try again one at a time, so their number raises neither the rate of attempts nor the cost. */
-export class WaitQueue {
+export class WaitingCalls {
   isOpen = false;
   readonly #clock: CallClock;
   readonly #expected = new ExpectedInstances();
@@ -57,7 +57,7 @@ export class WaitQueue {
   }
 
   /** Takes an instance's latest registration, and the one before it. */
-  setInstance(instance: Instance, before: Instance | undefined): void {
+  setInstance(instance: KnownInstance, before: KnownInstance | undefined): void {
     const { status } = instance;
     // A supervisor marks a crashed instance as down before it deregisters the instance and starts another.
     if (status === 'down' && before && before.status !== 'down') this.#noteDeparture(instance);
@@ -65,7 +65,7 @@ export class WaitQueue {
     if (this.#expected.set(instance, this.#clock.nowMs())) this.#letAllRetry();
   }
 
-  removeInstance({ instance, reason }: Change['removed'][number]): void {
+  removeInstance({ instance, reason }: SourceChange['removed'][number]): void {
     if (reason === 'deregistered') this.#noteDeparture(instance);
     if (this.#expected.delete(instance, true)) this.#letAllRetry();
   }
@@ -100,7 +100,7 @@ export class WaitQueue {
     return this.#waiting.keys().next().value;
   }
 
-  #noteDeparture({ lane, suspect }: Instance): void {
+  #noteDeparture({ lane, suspect }: KnownInstance): void {
     if (!lane && !suspect) this.#leftAtMs = this.#clock.nowMs();
   }
 

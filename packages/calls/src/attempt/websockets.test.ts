@@ -3,10 +3,10 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { ManualClock } from '@muster/base/testing';
-import type { Instance } from '@muster/services';
+import type { KnownInstance } from '@muster/services';
 import { createFixedSource } from '@muster/services/testing';
 import { Target } from '../pick/target.ts';
-import { Drains } from './drains.ts';
+import { ConnectionDrains } from './drains.ts';
 import { closeWebSockets, followWebSocket, GOING_AWAY } from './websockets.ts';
 
 const createFrame = (head: number[], length: number) => Buffer.from([...head, ...Buffer.alloc(length, 0x88)]);
@@ -17,10 +17,10 @@ const FRAMES = [
   createFrame([0x80, 127, 0, 0, 0, 0, 0, 1, 0, 1], 65_537),
 ];
 
-function follow(status: Instance['status']): Readable {
+function follow(status: KnownInstance['status']): Readable {
   const socket = new Readable({ read() {} });
   const [instance] = createFixedSource('chat', [{ url: 'http://127.0.0.1:1', status }]).all;
-  followWebSocket(socket, new Target(instance as Instance), new Drains(new ManualClock()));
+  followWebSocket(socket, new Target(instance as KnownInstance), new ConnectionDrains(new ManualClock()));
   return socket;
 }
 

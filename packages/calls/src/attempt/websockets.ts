@@ -2,7 +2,7 @@
 import type { Readable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Target } from '../pick/target.ts';
-import { closeAfterGrace, type Drains } from './drains.ts';
+import { type ConnectionDrains, closeAfterGrace } from './drains.ts';
 
 /** A close frame with the code 1001, "going away" (RFC 6455, 7.4.1). */
 export const GOING_AWAY = Uint8Array.of(0x88, 0x02, 0x03, 0xe9);
@@ -24,7 +24,12 @@ function readLength([, length, ...extended]: readonly number[]): number | undefi
 }
 
 /** Follows an instance's frames, to put a close frame between two of them when it drains. `head` has been read from `socket` already. */
-export function followWebSocket(socket: Readable, target: Target, drains: Drains, head?: Buffer): void {
+export function followWebSocket(
+  socket: Readable,
+  target: Target,
+  drains: ConnectionDrains,
+  head?: Buffer,
+): void {
   const closer = new WebSocketCloser(socket.push.bind(socket), target);
   if (head) closer.scan(head);
   if (socket.readableLength > 0) socket.unshift(closer.scan(socket.read(socket.readableLength)));

@@ -6,7 +6,7 @@
 import type { Chance } from '@muster/base';
 import { isServing } from '@muster/services';
 import type { CallClock } from '../attempt/connect-timer.ts';
-import type { Choice } from '../pick/balancer.ts';
+import type { TargetChoice } from '../pick/balancer.ts';
 import type { Target } from '../pick/target.ts';
 import type { LoadReport } from './exchange.ts';
 import type { ProbeBudget } from './load-meter.ts';
@@ -100,7 +100,7 @@ export class LoadProbes {
    * Returns `undefined` if a call should follow `choice` at once. Otherwise it returns a function that probes, and then passes the
    * best choice to its callback. `latencyMs` is the usual latency of the service's calls.
    */
-  prepare(choice: Choice, latencyMs: number, nowMs: number) {
+  prepare(choice: TargetChoice, latencyMs: number, nowMs: number) {
     const { target, candidates } = choice;
     if (!candidates || latencyMs < 2 * WAIT.leastMs || !isServing(target.instance)) return undefined;
 
@@ -124,7 +124,7 @@ export class LoadProbes {
       target: probed.target,
       ask: (hear: Hear) => this.#ask(probed, clock.nowMs(), hear),
     }));
-    return (done: (choice: Choice) => void): void =>
+    return (done: (choice: TargetChoice) => void): void =>
       new ProbeRound(clock, questions, { usualLoad: this.#usualLoad, budgetLeft }, (best) =>
         done(best ?? choice),
       ).start(waitMs);
@@ -161,7 +161,7 @@ export class LoadProbes {
   }
 
   /** Returns the instances to probe, with the chosen instance first. An instance that is not probed neither loses nor gains calls. */
-  #draw({ target: chosen, candidates }: Choice, waitMs: number, nowMs: number): Probed[] {
+  #draw({ target: chosen, candidates }: TargetChoice, waitMs: number, nowMs: number): Probed[] {
     const { prng } = this.#options;
     const errorRateMax = chosen.errorRate(nowMs) * ERRORS_TOLERATED.times + ERRORS_TOLERATED.plus;
     const drawn: Target[] = [];

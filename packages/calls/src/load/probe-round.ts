@@ -1,6 +1,6 @@
 import type { Timer } from '@muster/base';
 import type { CallClock } from '../attempt/connect-timer.ts';
-import type { Choice } from '../pick/balancer.ts';
+import type { TargetChoice } from '../pick/balancer.ts';
 import { isSooner } from '../pick/least-loaded.ts';
 import type { Target } from '../pick/target.ts';
 import type { LoadReport } from './exchange.ts';
@@ -25,7 +25,7 @@ export class ProbeRound {
   /** A load of at most this ends the search. */
   readonly #goodLoad: number;
   readonly #atOnce: number;
-  readonly #done: (choice: Choice | undefined) => void;
+  readonly #done: (choice: TargetChoice | undefined) => void;
   readonly #reports = new Map<Target, number>();
   #asked = 0;
   #askedAtMs = 0;
@@ -37,7 +37,7 @@ export class ProbeRound {
     clock: CallClock,
     questions: readonly Question[],
     { usualLoad, budgetLeft }: { readonly usualLoad: number; readonly budgetLeft: number },
-    done: (choice: Choice | undefined) => void,
+    done: (choice: TargetChoice | undefined) => void,
   ) {
     this.#clock = clock;
     this.#questions = questions;
@@ -113,7 +113,7 @@ export class ProbeRound {
     );
   }
 
-  #end(choice: Choice | undefined): void {
+  #end(choice: TargetChoice | undefined): void {
     if (this.#timer) this.#clock.cancel(this.#timer);
     this.#timer = undefined;
     this.#done(choice);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
-import type { Instance } from '@muster/services';
+import type { KnownInstance } from '@muster/services';
 import { Balancer } from './balancer.ts';
 import type { Target } from './target.ts';
 
@@ -17,7 +17,7 @@ function setup() {
       status: 'up',
       health: 'passing',
       weight: 1,
-    } as Instance);
+    } as KnownInstance);
   const odd = balancer.choose() as Target;
   /** Calls for some seconds, in which one instance answers as given. Returns what is reported of that instance. */
   const run = (seconds: number, tookMs: number, status = '200') => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
-import type { Instance } from '@muster/services';
+import type { KnownInstance } from '@muster/services';
 import { fc } from '../../../../test/support/fast-check.ts';
 import { RetryBudget } from '../attempt/retry-budget.ts';
 import { Operation } from '../route/operation.ts';
@@ -11,7 +11,7 @@ import { FIRST_EJECTION_MS, RETRIAL_MS } from './ejection.ts';
 import { CONSECUTIVE_FAILURES } from './outlier-detection.ts';
 import type { Target } from './target.ts';
 
-const instance = (id: string, more: Partial<Instance> = {}): Instance => ({
+const instance = (id: string, more: Partial<KnownInstance> = {}): KnownInstance => ({
   service: 'orders',
   id,
   url: `http://${id}/`,
@@ -25,14 +25,14 @@ const instance = (id: string, more: Partial<Instance> = {}): Instance => ({
   ...more,
 });
 
-const many = (count: number, more: Partial<Instance> = {}) =>
+const many = (count: number, more: Partial<KnownInstance> = {}) =>
   Array.from({ length: count }, (_, i) => instance(`${more.zone ?? 'i'}-${i}`, more));
 
 function balancerWith(zone?: string) {
   const clock = new ManualClock();
   const balancer = new Balancer({ clock, prng: new Prng(7), zone });
-  let shown: readonly Instance[] = [];
-  const choose = (view: readonly Instance[], options = {}) => {
+  let shown: readonly KnownInstance[] = [];
+  const choose = (view: readonly KnownInstance[], options = {}) => {
     if (view !== shown) {
       for (const { id } of shown) if (!view.some((one) => one.id === id)) balancer.delete(`orders/${id}`);
       for (const one of (shown = view)) balancer.set(one);
@@ -40,7 +40,7 @@ function balancerWith(zone?: string) {
     return balancer.choose(options) as Target;
   };
   /** Counts the requests that each instance gets when they are made one at a time. */
-  const spread = (view: readonly Instance[], calls = 2_000) => {
+  const spread = (view: readonly KnownInstance[], calls = 2_000) => {
     const counts: Record<string, number> = {};
     for (let i = 0; i < calls; i++) {
       const { id } = choose(view).instance;
@@ -54,7 +54,7 @@ function balancerWith(zone?: string) {
     balancer.record(target, { status: outcome, sinceMs });
   };
   /** Returns the balancer's record of this instance. */
-  const findTarget = (view: readonly Instance[], id: string) => {
+  const findTarget = (view: readonly KnownInstance[], id: string) => {
     for (let i = 0; i < 10_000; i++) {
       const target = choose(view);
       if (target.instance.id === id) return target;
@@ -98,7 +98,7 @@ test('a balancer gives a slow instance less', () => {
 /** Makes calls with a fixed number in flight, and returns the part that `id` gets. `getTookMs` gives each call's time. */
 function measureShare(
   { balancer, clock, choose }: ReturnType<typeof balancerWith>,
-  view: readonly Instance[],
+  view: readonly KnownInstance[],
   { id = 'small', inFlight = 4, calls = 4_000 },
   getTookMs: (id: string, call: number) => number,
 ): number {
@@ -329,7 +329,7 @@ test('whatever fails, somebody is called as long as anybody can be, and at most 
       fc.integer(),
       fc.array(fc.constantFrom('200', '500', 'unreachable', 'cancelled'), { maxLength: 200 }),
       (described, seed, outcomes) => {
-        const view = described.map(({ id, ...more }) => instance(id, more as Partial<Instance>));
+        const view = described.map(({ id, ...more }) => instance(id, more as Partial<KnownInstance>));
         const clock = new ManualClock();
         const balancer = new Balancer({ clock, prng: new Prng(seed), zone: 'a' });
         for (const one of view) balancer.set(one);
@@ -359,10 +359,10 @@ test('an affinity keeps its instance, and only the keys of one that goes are mov
     fc.property(fc.integer({ min: 2, max: 30 }), fc.nat(), (count, gone) => {
       const view = many(count);
       const { choose } = balancerWith();
-      const owners = (among: readonly Instance[]) =>
+      const owners = (among: readonly KnownInstance[]) =>
         Array.from({ length: 200 }, (_, key) => choose(among, { affinity: `customer-${key}` }).instance);
       const before = owners(view);
-      const leaver = view[gone % count] as Instance;
+      const leaver = view[gone % count] as KnownInstance;
       const after = owners(view.filter((i) => i !== leaver));
       for (const [key, owner] of before.entries()) if (owner !== leaver) assert.equal(after[key], owner);
     }),
@@ -393,7 +393,7 @@ test('second attempts are a part of the calls of the last while, and a few alway
 });
 
 /** A balancer whose instances have all failed, except the one named `well`. */
-function withOneWell(view: readonly Instance[], zone?: string) {
+function withOneWell(view: readonly KnownInstance[], zone?: string) {
   const rig = balancerWith(zone);
   const failed: Target[] = [];
   // Every instance owns some key, whatever its zone.

@@ -4,8 +4,8 @@ import {
   computeSlowStart,
   explainExclusion,
   getPriority,
-  type Instance,
   instanceIdentity,
+  type KnownInstance,
   ORDINARY,
   PRIORITIES,
   type Priority,
@@ -15,7 +15,7 @@ import type { RequestKind } from '../route/operation.ts';
 import { listStandIns, orderForRetry, Trials } from './failover.ts';
 import { FailureLog } from './failure-log.ts';
 import { pickLeastLoaded } from './least-loaded.ts';
-import { ERROR_RATE, isConnectFailure, type Result } from './outlier-detection.ts';
+import { type AttemptResult, ERROR_RATE, isConnectFailure } from './outlier-detection.ts';
 import { PrioritySet } from './priority-set.ts';
 import { Target } from './target.ts';
 import type { Accepts, WeightedSet } from './weighted-set.ts';
@@ -38,7 +38,7 @@ const URLS_FOR = {
 export type Scheme = keyof typeof URLS_FOR;
 
 /** A remote instance may have the URL of an edge proxy, which takes gRPC too. */
-export const fitsScheme = ({ url = '', cluster }: Instance, scheme: Scheme): boolean =>
+export const fitsScheme = ({ url = '', cluster }: KnownInstance, scheme: Scheme): boolean =>
   URLS_FOR[scheme].test(url) || (cluster !== undefined && scheme === 'grpc' && URLS_FOR.http.test(url));
 
 export type ChoiceOptions = {
@@ -57,7 +57,7 @@ export type ChoiceOptions = {
 };
 
 /** An instance that was chosen, and why. `candidates` is the set from which it was drawn, if the set had other instances. */
-export type Choice = {
+export type TargetChoice = {
   readonly target: Target;
   readonly why: () => string;
   readonly candidates?: WeightedSet;
@@ -84,7 +84,7 @@ const IN_LANES: Subset = { name: 'lanes', includes: ({ lane }) => lane !== undef
 /** Explains why each instance does or does not get requests. */
 export type Explanation = {
   readonly instances: readonly {
-    readonly instance: Instance;
+    readonly instance: KnownInstance;
     /** Whether the next request outside the lanes may go to this instance. */
     readonly called: boolean;
     readonly why: string;
@@ -94,7 +94,9 @@ export type Explanation = {
     readonly latencyMs: number | undefined;
   }[];
   /** The instance that was chosen last, and why. `route` names the lane or the route that the request took, if any. */
-  readonly last: { readonly instance: Instance; readonly why: string; readonly route?: string } | undefined;
+  readonly last:
+    | { readonly instance: KnownInstance; readonly why: string; readonly route?: string }
+    | undefined;
 };
 
 /**
@@ -123,7 +125,7 @@ export class Balancer {
   #logLatency: number | undefined;
   /** The ids of the instances that are trying a new configuration. */
   #onTrial: ReadonlySet<string> = new Set();
-  last: Choice | undefined;
+  last: TargetChoice | undefined;
 
   constructor(options: BalancerOptions) {
     this.#options = options;
@@ -147,7 +149,7 @@ export class Balancer {
   readonly get = (identity: string): Target | undefined => this.#targets.get(identity);
 
   /** Adds an instance, or updates the known instance with the same id. */
-  set(instance: Instance): void {
+  set(instance: KnownInstance): void {
     const known = this.#targets.get(instanceIdentity(instance));
     const target = known ?? new Target(instance);
     if (known) known.update(instance);
@@ -253,7 +255,7 @@ export class Balancer {
   }
 
   /** Chooses the instance that has issued a session, whatever its weight and its errors, unless it is out of service or ejected as down. */
-  chooseIssuer(hash: number, allows: (instance: Instance) => boolean, kind?: RequestKind) {
+  chooseIssuer(hash: number, allows: (instance: KnownInstance) => boolean, kind?: RequestKind) {
     const target = this.#byHash.get(hash);
     const nowMs = this.#options.clock.nowMs();
     if (!target || target.instance.health === 'critical' || !allows(target.instance)) return undefined;
@@ -344,7 +346,7 @@ export class Balancer {
   }
 
   /** Records the result of an attempt. `outlier-detection.ts` says what each status does to the instance. */
-  record(target: Target, result: Result, nowMs = this.#options.clock.nowMs()): void {
+  record(target: Target, result: AttemptResult, nowMs = this.#options.clock.nowMs()): void {
     const { status, latencyMs, kind = {}, hasBegun } = result;
     const outcome = classifyStatus(status);
     if (target.spareErrors > 0 && isError(outcome) && status !== 'unreachable') {
@@ -373,7 +375,7 @@ export class Balancer {
   }
 
   /** All instances behind the same edge proxy share its URL, so they become unreachable together. */
-  #recordBehindSameProxy(target: Target, result: Result, nowMs: number): void {
+  #recordBehindSameProxy(target: Target, result: AttemptResult, nowMs: number): void {
     for (const other of this.#remote)
       if (other !== target && other.instance.url === target.instance.url && other.record(result, nowMs))
         this.#logChange(other);
@@ -579,7 +581,7 @@ export class Balancer {
   }
 }
 
-function describeExpiry({ suspect, trusted }: Instance): string {
+function describeExpiry({ suspect, trusted }: KnownInstance): string {
   if (!suspect) return '';
   const kept =
     '; it expired in the registry with most of its service, and is kept as a suspect while it answers';

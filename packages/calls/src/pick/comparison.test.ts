@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
-import type { Instance } from '@muster/services';
+import type { KnownInstance } from '@muster/services';
 import { Balancer } from './balancer.ts';
 import { CONSECUTIVE_FAILURES } from './outlier-detection.ts';
 import type { Target } from './target.ts';
@@ -12,7 +12,7 @@ function createPair() {
   const clock = new ManualClock();
   const balancer = new Balancer({ clock, prng: new Prng(1) });
   for (const id of ['healthy', 'broken'])
-    balancer.set({ service: 's', id, url: `http://${id}`, status: 'up', weight: 1 } as Instance);
+    balancer.set({ service: 's', id, url: `http://${id}`, status: 'up', weight: 1 } as KnownInstance);
   const healthy = balancer.get('s/healthy') as Target;
   const broken = balancer.get('s/broken') as Target;
 

@@ -34,7 +34,7 @@ export const ERROR_RATE = { tolerated: 0.15, doubtful: 0.19, reliable: 0.25, eje
 const CLIENT_ERROR_WEIGHT = 0.2;
 
 /** The result of one attempt. */
-export type Result = {
+export type AttemptResult = {
   /** An HTTP status, a status of gRPC, or a word such as `reset`. */
   readonly status: CallStatus;
   /** The time at which the attempt began. */
@@ -88,7 +88,7 @@ export class OutlierDetector {
 
   /** Returns whether the result has started or ended an ejection. `isOwn` says whether an error counts against the instance. */
   record(
-    { status, sinceMs, kind = {}, hasBegun }: Result,
+    { status, sinceMs, kind = {}, hasBegun }: AttemptResult,
     outcome: Outcome,
     isOwn: boolean,
     nowMs: number,

@@ -1,6 +1,12 @@
 /** Decides which instances may be called now, and in which order to fall back. */
 import { binarySearch, type Chance } from '@muster/base';
-import { explainExclusion, getPriority, type Instance, PRIORITIES, type Priority } from '@muster/services';
+import {
+  explainExclusion,
+  getPriority,
+  type KnownInstance,
+  PRIORITIES,
+  type Priority,
+} from '@muster/services';
 import { Locality } from './locality.ts';
 import type { Target } from './target.ts';
 import { WeightedSet } from './weighted-set.ts';
@@ -23,7 +29,7 @@ const createSide = (failing: Priority): Side => ({ failing, ejected: [], spared:
 /** An instance as it was when it was added to the set. */
 type Member = {
   readonly target: Target;
-  readonly instance: Instance;
+  readonly instance: KnownInstance;
   readonly side: Side;
   /** The end of the instance's ejection, or 0 if the instance is not ejected or its status is not `up`. */
   readonly untilMs: number;
@@ -150,4 +156,4 @@ export class PrioritySet {
   }
 }
 
-const countsAsUp = ({ status, unconfirmed }: Instance): boolean => status === 'up' && !unconfirmed;
+const countsAsUp = ({ status, unconfirmed }: KnownInstance): boolean => status === 'up' && !unconfirmed;

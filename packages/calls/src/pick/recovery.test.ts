@@ -4,14 +4,14 @@ import { test } from 'node:test';
 import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import type { CallStatus } from '@muster/contract';
-import type { Instance } from '@muster/services';
+import type { KnownInstance } from '@muster/services';
 import { Balancer } from './balancer.ts';
 import type { Target } from './target.ts';
 
 const CALL_EVERY_MS = 100;
 const TIMEOUT_MS = 2_000;
 
-const createInstance = (id: string, status: Instance['status'] = 'up'): Instance => ({
+const createInstance = (id: string, status: KnownInstance['status'] = 'up'): KnownInstance => ({
   ...{ service: 'orders', id, url: `http://${id}/`, status, health: 'unknown', weight: 1 },
   ...{ tags: [], metadata: {}, createRevision: 1, modRevision: 1 },
 });

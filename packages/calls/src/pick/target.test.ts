@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Instance } from '@muster/services';
+import type { KnownInstance } from '@muster/services';
 import { Ejection, FIRST_EJECTION_MS, RETRIAL_MS } from './ejection.ts';
 import { Latency } from './latency.ts';
 import { Load } from './load.ts';
@@ -26,7 +26,7 @@ const STANDINGS: [statuses: string, standing: string][] = [
 
 for (const [statuses, expected] of STANDINGS)
   test(`an instance after ${statuses}: ${expected}`, () => {
-    const target = new Target({ service: 'orders', id: 'a' } as Instance);
+    const target = new Target({ service: 'orders', id: 'a' } as KnownInstance);
     for (const word of statuses.split(' '))
       target.record({ status: word.replace('?', ''), sinceMs: 1 }, 1, !word.endsWith('?'));
 

@@ -1,11 +1,11 @@
 import { classifyStatus, isError } from '@muster/contract';
-import { type Instance, instanceIdentity } from '@muster/services';
+import { instanceIdentity, type KnownInstance } from '@muster/services';
 import { hashText } from '../route/hash.ts';
 import type { RequestKind } from '../route/operation.ts';
 import { Ejection } from './ejection.ts';
 import { LATENCY_DECAY_MS, Latency } from './latency.ts';
 import { Load } from './load.ts';
-import { OutlierDetector, type Result } from './outlier-detection.ts';
+import { type AttemptResult, OutlierDetector } from './outlier-detection.ts';
 
 /** The instance has worked on a request with one of these statuses, so the time is a sample of its latency. */
 const MEASURED_STATUS = /^(?:[12]|304|OK|cancelled)/;
@@ -15,7 +15,7 @@ let targetsMade = 0;
 /** An instance, with the load, latency and failures that this client has observed. */
 export class Target {
   /** The instance's latest registration. */
-  instance: Instance;
+  instance: KnownInstance;
   /** The key of the instance, which outlasts a new registration. */
   readonly identity: string;
   /** A unique number, which orders targets that are otherwise equal. */
@@ -42,7 +42,7 @@ export class Target {
   /** The number of its errors that are still to be overlooked for that purpose. */
   spareErrors = 0;
 
-  constructor(instance: Instance) {
+  constructor(instance: KnownInstance) {
     this.instance = instance;
     this.weight = instance.weight;
     this.identity = instanceIdentity(instance);
@@ -54,7 +54,7 @@ export class Target {
   }
 
   /** A new registration or URL may be a new process, and an instance that is resumed may have been mended, so earlier failures are forgotten. */
-  update(instance: Instance): void {
+  update(instance: KnownInstance): void {
     const { createRevision, url, status } = this.instance;
     const isResumed = status !== 'up' && instance.status === 'up';
     this.instance = instance;
@@ -80,7 +80,7 @@ export class Target {
   }
 
   /** Returns whether the result has started or ended an ejection. `isOwn` says whether an error counts against the instance. */
-  record(result: Result, nowMs: number, isOwn = true): boolean {
+  record(result: AttemptResult, nowMs: number, isOwn = true): boolean {
     const { status, sinceMs, latencyMs = nowMs - sinceMs } = result;
     const outcome = classifyStatus(status);
     if (MEASURED_STATUS.test(status)) this.latency.measure(latencyMs, nowMs);

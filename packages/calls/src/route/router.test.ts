@@ -2,7 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { longTimers, Prng } from '@muster/base';
 import type { RouteRule } from '@muster/contract';
-import { compileRoutes, computeShares, type Instance, isCatchAll, setVersionShare } from '@muster/services';
+import {
+  compileRoutes,
+  computeShares,
+  isCatchAll,
+  type KnownInstance,
+  setVersionShare,
+} from '@muster/services';
 import { createFixedSource } from '@muster/services/testing';
 import type { Target } from '../pick/target.ts';
 import { ServicePool } from '../service-pool.ts';
@@ -33,7 +39,7 @@ function createPool(versions: string, routes: RouteRule[], inLane = false) {
     wallMs: Date.now,
   };
   const pool = new ServicePool('orders', source, { clock, prng: new Prng(1) });
-  const copy = { ...(source.all[0] as Instance), lane: 'alice', url: 'http://alice', version: 'a' };
+  const copy = { ...(source.all[0] as KnownInstance), lane: 'alice', url: 'http://alice', version: 'a' };
   pool.setRouting({ routes, lanes: inLane ? [copy] : [] });
   const pick = (count: number, request?: Partial<RoutedRequest>) =>
     Array.from({ length: count }, () => pool.pick(request).version);
@@ -138,7 +144,7 @@ test('a target without filters has the instances that no other selects, also wit
 test('an empty target gives its share to the others, and an empty route to all instances', () => {
   const { source, reach } = createPool('123', split(50));
   const drain = (at: number) =>
-    source.apply({ changed: [{ after: { ...(source.all[at] as Instance), status: 'draining' } }] });
+    source.apply({ changed: [{ after: { ...(source.all[at] as KnownInstance), status: 'draining' } }] });
   assert.equal(reach(), '12');
   drain(1);
   assert.equal(reach(), '1');

@@ -5,8 +5,8 @@ import {
   type CompiledTarget,
   compileRoutes,
   findCatchAll,
-  type Instance,
   isServing as isInstanceServing,
+  type KnownInstance,
   listServing,
   ORDINARY,
   type Subset,
@@ -63,19 +63,19 @@ export class Router {
   };
 
   /** Returns the ordinary instances that have none of these instances' versions, whatever their shares. */
-  selectOtherVersions(instances: readonly Instance[]): Subset {
+  selectOtherVersions(instances: readonly KnownInstance[]): Subset {
     const versions = new Set(instances.map(({ version }) => version));
     const name = `versions other than ${[...versions].sort().join(', ')}`;
     const subset = this.#otherVersions.get(name) ?? {
       name,
-      includes: (instance: Instance) => ORDINARY.includes(instance) && !versions.has(instance.version),
+      includes: (instance: KnownInstance) => ORDINARY.includes(instance) && !versions.has(instance.version),
     };
     setRecent(this.#otherVersions, name, subset, SUBSETS_KEPT);
     return subset;
   }
 
   /** Whether a session may stay at `issuer` if its request was routed to `subset`. Lanes, conditions and the weight 0 bind it, but shares do not. */
-  allows(issuer: Instance, subset = ORDINARY): boolean {
+  allows(issuer: KnownInstance, subset = ORDINARY): boolean {
     if (subset.includes(issuer)) return true;
     const isChosen = (target: Subset) => fallsBackTo(subset, target);
     const route = this.#routes.find(({ targets }) => targets.some(isChosen));
@@ -87,7 +87,7 @@ export class Router {
   }
 
   /** Adds the lanes and the routes to a balancer's explanation of each instance. */
-  explain<T extends { readonly instance: Instance; readonly called: boolean; readonly why: string }>(
+  explain<T extends { readonly instance: KnownInstance; readonly called: boolean; readonly why: string }>(
     instances: readonly T[],
     isServing: (subset: Subset) => boolean,
   ): T[] {
@@ -108,7 +108,7 @@ export class Router {
   }
 
   /** Names the lane or the routes that lead to an instance. Returns `undefined` if only requests that match no route may reach the instance. */
-  #listWays(instance: Instance, isServing: (subset: Subset) => boolean): string[] | undefined {
+  #listWays(instance: KnownInstance, isServing: (subset: Subset) => boolean): string[] | undefined {
     if (instance.lane !== undefined) return [`lane ${instance.lane}`];
     const last = findCatchAll(this.#routes);
     const hasInstance = (subset: Subset) => subset.includes(instance);

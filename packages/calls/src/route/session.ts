@@ -7,7 +7,7 @@ import { hashText } from './hash.ts';
 const PREFIX = /^m([\da-f]{1,8})~/;
 
 /** The session of one request. */
-export type Session = {
+export type StickySession = {
   /** The affinity key. It is a hash, because explanations show it. */
   readonly key: string | undefined;
   /** The `Target.hash` of the instance that has issued the session, if the client tells the truth. */
@@ -29,7 +29,7 @@ export function compileAffinity({ cookie, header }: NonNullable<Rules['affinity'
   const inRequest = cookie ? new RegExp(`(?<=(?:^|;)\\s*${start})[^";]+`, 'g') : /.+/g;
   const inResponse = cookie ? new RegExp(`(?<=^${start})[^";]+`) : /.+/;
 
-  return (request: Pick<RequestHead, 'getHeader'>): Session => {
+  return (request: Pick<RequestHead, 'getHeader'>): StickySession => {
     const text = request.getHeader(name) ?? '';
     const given = text.match(inRequest)?.[0];
     const issuer = given?.match(PREFIX)?.[1];

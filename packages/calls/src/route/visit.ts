@@ -3,7 +3,7 @@
  * and the target of the latest page, which gets all other requests. So a share that grows takes visitors over only between pages.
  */
 import type { Chance } from '@muster/base';
-import type { CompiledRoute, Instance, RequestHead } from '@muster/services';
+import type { CompiledRoute, KnownInstance, RequestHead } from '@muster/services';
 import { hashText } from './hash.ts';
 
 /** Two builds may give their pages the same validators, so a version must not confirm the other's cached page. */
@@ -18,7 +18,7 @@ export type Visit = {
   /** The headers that the instance gets in place of the client's. An empty value removes its header. */
   readonly headers: Record<string, string> | undefined;
   /** Returns the value of `Set-Cookie` for a page from this instance. Only a request for a page has it, while versions share the calls. */
-  readonly formatCookie: ((instance: Instance) => string) | undefined;
+  readonly formatCookie: ((instance: KnownInstance) => string) | undefined;
 };
 
 /** Returns a function that reads the visit of a request, or `undefined` if the request neither asks for a page nor has the cookie. */
@@ -41,7 +41,7 @@ export function compileVisits(service: string, { rule, targets }: CompiledRoute,
 
     const id = givenId ? Number.parseInt(givenId, 16) : Math.floor(prng.float() * 2 ** 32);
     const isDrawn = givenId === undefined || (isPage && isNewPage(request));
-    const formatCookie = (instance: Instance) => {
+    const formatCookie = (instance: KnownInstance) => {
       const key = targets.find(({ includes }) => includes(instance))?.key ?? '';
       return `${name}=${id.toString(16)}.${toLabel(key)}; Path=/; HttpOnly; SameSite=Lax`;
     };

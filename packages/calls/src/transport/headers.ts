@@ -19,7 +19,7 @@ export function parseServiceHeader(value: string): { namespace: string; service:
 }
 
 /** Headers in either form that undici's handlers get: by lowercase name, or as a list of alternating names and values. */
-export type RawHeaders = Readonly<Record<string, unknown>> | readonly unknown[] | null;
+export type HandlerHeaders = Readonly<Record<string, unknown>> | readonly unknown[] | null;
 
 type Given = Dispatcher.DispatchOptions['headers'];
 
@@ -71,7 +71,7 @@ function visitHeaders(headers: NonNullable<Given>, visit: (name: unknown, value:
 const malformed = () => new errors.InvalidArgumentError('expected a name and a value for each header');
 
 /** Returns the values of a header, joined by commas, or by semicolons if a list has several of `Cookie`. */
-export function readHeader(headers: RawHeaders, name: string): string | undefined {
+export function readHeader(headers: HandlerHeaders, name: string): string | undefined {
   if (!Array.isArray(headers)) return (headers as Record<string, unknown> | null)?.[name]?.toString();
   let values: unknown[] | undefined;
   for (let i = 0; i < headers.length; i += 2)

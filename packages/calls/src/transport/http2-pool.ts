@@ -4,19 +4,19 @@
  */
 
 import { withoutBrackets } from '@muster/base';
-import { type ClientConnection, connectHttp2, type Endpoint } from '@muster/http2';
+import { type ClientConnection, connectHttp2, type Http2Endpoint } from '@muster/http2';
 import { INSTANCE_CONNECT_TIMEOUT_MS } from '@muster/services';
 import { Dispatcher } from 'undici/index.js';
 import { createError, explainConnectFailure, REFUSED_STREAM } from './http2-errors.ts';
-import { Http2Request, type Origin } from './http2-request.ts';
+import { type Http2Origin, Http2Request } from './http2-request.ts';
 
 const IDLE_MS = 30_000;
 
 /** Requests share one connection, and a further one is opened only when none has room. */
 export class Http2Pool extends Dispatcher {
   readonly #url: string;
-  readonly #origin: Origin;
-  readonly #endpoint: Endpoint;
+  readonly #origin: Http2Origin;
+  readonly #endpoint: Http2Endpoint;
   /** The connections whose server has sent its settings. A port forwarder accepts connections even for a dead server. */
   readonly #connections = new Set<ClientConnection>();
   /** The requests that wait for the one connection that is being opened. */

@@ -11,18 +11,18 @@ import { AnnouncedRequest } from './announced-request.ts';
 import { RequestController } from './handler.ts';
 import { deductFromGrpcTimeout, readHeader, rewriteHeader, toBuffers } from './headers.ts';
 import { createError, explainStreamFailure } from './http2-errors.ts';
-import type { ProxyOptions } from './node-request.ts';
+import type { ProxiedRequestOptions } from './node-request.ts';
 import { type BodySink, RelayedBody } from './relayed-body.ts';
 import { type RequestContent, readContent } from './request-content.ts';
 import { ResponseTimer } from './response-timer.ts';
 import { StreamedBody } from './streamed-body.ts';
 
 /** The pseudo-headers that name an instance. A request's `Host` replaces the authority. */
-export type Origin = { readonly scheme: string; readonly authority: string };
+export type Http2Origin = { readonly scheme: string; readonly authority: string };
 
 /** Runs one request on a stream, and passes the response to a handler of undici. An error that the handler throws fails the request. */
 export class Http2Request implements ResponseListener, BodySink {
-  readonly #options: ProxyOptions;
+  readonly #options: ProxiedRequestOptions;
   readonly #handler: Dispatcher.DispatchHandler;
   readonly #controller: RequestController;
   /** The request as tracers see it, if the process has any. */
@@ -40,7 +40,7 @@ export class Http2Request implements ResponseListener, BodySink {
   #isOver = false;
 
   /** The request's headers must be a list of alternating names and values. */
-  constructor(options: ProxyOptions, handler: Dispatcher.DispatchHandler) {
+  constructor(options: ProxiedRequestOptions, handler: Dispatcher.DispatchHandler) {
     this.#options = options;
     this.#handler = handler;
     this.#controller = new RequestController(
@@ -57,7 +57,7 @@ export class Http2Request implements ResponseListener, BodySink {
   }
 
   /** Reads the options at once, because the call's next attempt changes the list of headers. Returns false if the request has failed. */
-  prepare({ scheme, authority }: Origin): boolean {
+  prepare({ scheme, authority }: Http2Origin): boolean {
     const options = this.#options;
     try {
       const { path, body, headers: given } = options.isRelayed ? copyContent(options) : readContent(options);
@@ -248,6 +248,6 @@ export class Http2Request implements ResponseListener, BodySink {
 }
 
 /** A proxy's request is passed on as it has come. */
-function copyContent({ path, headers, body }: ProxyOptions): RequestContent {
+function copyContent({ path, headers, body }: ProxiedRequestOptions): RequestContent {
   return { path, headers: [...(headers as string[])], body: body as RequestContent['body'] };
 }

@@ -26,7 +26,7 @@ const agents: Record<string, http.Agent> = {};
 /** What a request needs of a `DedicatedConnection`. */
 type OwnAgent = { getAgent(protocol: string): http.Agent; follow(request: ClientRequest): void };
 
-export type ProxyOptions = Dispatcher.DispatchOptions & {
+export type ProxiedRequestOptions = Dispatcher.DispatchOptions & {
   /** A proxy sets this: `grpc` always uses HTTP/2, and `tcp` only connects, and reports that as an upgrade. */
   readonly scheme?: 'grpc' | 'tcp' | undefined;
   /** A proxy sets this for gRPC, by `performance.now()`. The time since then is deducted from `grpc-timeout`. */
@@ -40,7 +40,7 @@ export type ProxyOptions = Dispatcher.DispatchOptions & {
 };
 
 /** Whether a request must go through `dispatchWithNode`. Only the options of a proxy have the key `getTrailers`. */
-export const needsNode = (options: ProxyOptions): boolean =>
+export const needsNode = (options: ProxiedRequestOptions): boolean =>
   options.dedicated !== undefined ||
   options.getTrailers !== undefined ||
   (options.path === '*' && 'getTrailers' in options);
@@ -50,7 +50,7 @@ export const needsNode = (options: ProxyOptions): boolean =>
  * `tls` has options of `tls.connect`.
  */
 export function dispatchWithNode(
-  options: ProxyOptions,
+  options: ProxiedRequestOptions,
   handler: Dispatcher.DispatchHandler,
   tls?: object,
 ): void {
@@ -114,7 +114,7 @@ export function dispatchWithNode(
 
 /** Begins a request. Nothing is sent before `onConnect` is called. */
 function openRequest(
-  { origin, method, path, body, headers: given, upgrade, dedicated }: ProxyOptions,
+  { origin, method, path, body, headers: given, upgrade, dedicated }: ProxiedRequestOptions,
   tls: object | undefined,
   onConnect: (request: ClientRequest) => void,
   onError: (error: Error) => void,

@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import { assert, Collector } from '@muster/base';
+import { assert, ByteCollector } from '@muster/base';
 import type { Dispatcher } from 'undici';
 import { REPLAY_BYTES_MAX } from './replayable-body.ts';
 
@@ -22,7 +22,7 @@ export class RelayedBody implements AsyncIterable<Buffer> {
   readonly hasFailed = false;
   readonly #source: BodySource;
   #sink: BodySink | undefined;
-  #recording: Collector | undefined = new Collector(REPLAY_BYTES_MAX);
+  #recording: ByteCollector | undefined = new ByteCollector(REPLAY_BYTES_MAX);
   #hasEnded = false;
 
   constructor(source: BodySource) {

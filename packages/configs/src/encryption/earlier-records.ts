@@ -4,18 +4,28 @@ import { isToken, showsDigests, toToken } from '../store/digests.ts';
 import { type LayerId, toLayerKey } from '../store/layer-id.ts';
 import { cut } from '../store/own-store.ts';
 import type { StoreParts } from '../store/parts.ts';
-import { putRecord, remove, toHistorySpan, toLiveKey, toVersionKey, type Version } from '../store/records.ts';
+import {
+  type LayerVersion,
+  putRecord,
+  remove,
+  toHistorySpan,
+  toLiveKey,
+  toVersionKey,
+} from '../store/records.ts';
 import { decodeHistory } from '../store/settle.ts';
 
 const DROPPED_AT_ONCE = 50;
 
 /** `versions` are those of all secrets. What belongs to a change under way is left for a later call. */
-export async function cleanEarlierRecords(parts: StoreParts, versions: readonly Version[]): Promise<void> {
+export async function cleanEarlierRecords(
+  parts: StoreParts,
+  versions: readonly LayerVersion[],
+): Promise<void> {
   const { table, writer } = parts;
   const layers = new Map(versions.filter(showsDigests).map((version) => [toLayerKey(version), version]));
 
   // A change's record cannot be written again, because its revision gives it its place among the others.
-  const isEarlier = (version: Version) =>
+  const isEarlier = (version: LayerVersion) =>
     showsDigests(version) || (version.secret && version.deleted && layers.has(toLayerKey(version)));
   const changes = table
     .listChanges()
@@ -40,7 +50,7 @@ async function planLayer({ store, table }: StoreParts, id: LayerId): Promise<Req
     if (digest === undefined || isToken(digest)) return digest;
     return tokens.getOrInsert(digest, toToken(`${head.last}.${tokens.size}`));
   };
-  const clean = (version: Version): Version => {
+  const clean = (version: LayerVersion): LayerVersion => {
     const { fields: _fields, reason: _reason, hash, sourceHash, ...rest } = version;
     return { ...rest, hash: hide(hash), sourceHash: hide(sourceHash) };
   };

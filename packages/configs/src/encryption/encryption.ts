@@ -4,7 +4,7 @@
  */
 import { equalBytes, sleep, toSpan } from '@muster/base';
 import { ifModRevision, KvError, type SecretsKeys, unless } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import type { Encrypt, KeyInUse, SecretKeys, ServerKeys } from '@muster/registry';
 import { CHECK_SECRETS_PREFIX } from '@muster/services';
 import { showsDigests } from '../store/digests.ts';
@@ -53,7 +53,7 @@ export class Encryption {
   }
 
   /** Tells which keys the servers have, and which the stored secrets need. Calls that overlap share one answer. */
-  async describe(call: CallOptions): Promise<SecretsKeys> {
+  async describe(call: EtcdCallOptions): Promise<SecretsKeys> {
     await this.#parts.access.checkAllValues(call);
     this.#describing ??= this.#describe().finally(() => (this.#describing = undefined));
     return this.#describing;

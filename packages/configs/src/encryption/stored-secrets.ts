@@ -8,7 +8,7 @@ import { listChunks } from '../store/chunks.ts';
 import { describeLayer } from '../store/layer-id.ts';
 import { cut, type OwnStore } from '../store/own-store.ts';
 import type { StoreParts } from '../store/parts.ts';
-import { toTextsPrefix, type Version } from '../store/records.ts';
+import { type LayerVersion, toTextsPrefix } from '../store/records.ts';
 import { decodeHistory } from '../store/settle.ts';
 
 /** One key of the store that holds a secret, or a chunk of one. */
@@ -28,8 +28,8 @@ export type StoredSecret = {
 const PER_CALL = { keys: 500, texts: 10 };
 
 /** Lists the versions of secrets in all histories and in the changes that are under way. The table must be current. */
-export async function listSecretVersions({ store, table }: StoreParts): Promise<Version[]> {
-  const isSecret = ({ secret }: Version) => secret === true;
+export async function listSecretVersions({ store, table }: StoreParts): Promise<LayerVersion[]> {
+  const isSecret = ({ secret }: LayerVersion) => secret === true;
   // These come first, because they move into the histories.
   const versions = [...table.listPending().flatMap(({ layers }) => layers), ...table.records.listUnsettled()];
   const found = versions.filter(isSecret);
@@ -41,7 +41,7 @@ export async function listSecretVersions({ store, table }: StoreParts): Promise<
 /** Yields the texts of these versions and all headers, some at a time. */
 export async function* readSecrets(
   store: OwnStore,
-  versions: readonly Version[],
+  versions: readonly LayerVersion[],
 ): AsyncGenerator<StoredSecret[]> {
   const byText = new Map(versions.flatMap((version) => (version.textId ? [[version.textId, version]] : [])));
   for (const some of cut([...byText], PER_CALL.texts)) {
@@ -51,7 +51,7 @@ export async function* readSecrets(
   for await (const kvs of readPages(store, CHECK_SECRETS_PREFIX)) yield kvs.map(describeHeaders);
 }
 
-function describeText(version: Version, kvs: readonly KeyValue[]): StoredSecret[] {
+function describeText(version: LayerVersion, kvs: readonly KeyValue[]): StoredSecret[] {
   const name = describeLayer(version);
   return listChunks(version, kvs).map(({ kv, isEncrypted, context, encryptedKey }) => {
     return { kv, name, keyId: isEncrypted ? findKeyId(kv.value) : undefined, context, encryptedKey };

@@ -1,6 +1,6 @@
 /** Says which instances a trial should take, and with which others they are compared. */
 import type { Instance, TrafficRow } from '@muster/contract';
-import type { Question } from '@muster/registry/evidence';
+import type { EvidenceQuestion } from '@muster/registry/evidence';
 import { computeSlowStart, isServing } from '@muster/services';
 import { sum } from '@muster/verdicts';
 import type { ServiceTrial } from './trial.ts';
@@ -74,7 +74,7 @@ export function countPeers({ instances }: ServiceTrial, all: readonly Instance[]
 }
 
 /** Like is compared with like: an instance on trial with the others that run its version of the code. */
-export function toQuestion(trial: ServiceTrial, all: readonly Instance[]): Question {
+export function toQuestion(trial: ServiceTrial, all: readonly Instance[]): EvidenceQuestion {
   const { ns, service, rollout, step, instances, taking, isAnnouncement = false } = trial;
   const onTrial = new Set(instances);
   const versions = new Set(all.filter(({ id }) => onTrial.has(id)).map(getVersion));

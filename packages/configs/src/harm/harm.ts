@@ -1,9 +1,9 @@
 /** Evaluates the trials of configurations. Every server observes the reports of its own clients, and the elected server asks them all. */
 import { waitAtMost } from '@muster/base';
 import type { Instance } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import type { Registry } from '@muster/registry';
-import { PATIENCE_MS, type Question } from '@muster/registry/evidence';
+import { type EvidenceQuestion, PATIENCE_MS } from '@muster/registry/evidence';
 import type { StoreContext } from '@muster/store-access';
 import { countPeers, rankInstances, toQuestion } from './choice.ts';
 import type { RankedInstance, ServiceTrial, TrialEvaluator, TrialVerdict } from './trial.ts';
@@ -74,7 +74,7 @@ export class Harm implements TrialEvaluator {
   }
 
   /** Only the events tell an instance that has expired from one that has been deregistered. */
-  async #confirm(ailments: readonly Ailment[], question: Question): Promise<Ailment | undefined> {
+  async #confirm(ailments: readonly Ailment[], question: EvidenceQuestion): Promise<Ailment | undefined> {
     const evident = ailments.find(({ kind }) => kind !== 'gone');
     if (evident || ailments.length === 0) return evident;
 
@@ -100,7 +100,7 @@ export class Harm implements TrialEvaluator {
   }
 
   /** Calls with the server's own login. Resolves with `undefined` after a failure, which is logged. */
-  async #call<T>(send: (call: CallOptions, context: StoreContext) => Promise<T>): Promise<T | undefined> {
+  async #call<T>(send: (call: EtcdCallOptions, context: StoreContext) => Promise<T>): Promise<T | undefined> {
     const { session, ownContext } = this.#registry;
     try {
       return await session.call((call) => send(call, ownContext));

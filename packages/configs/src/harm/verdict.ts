@@ -1,7 +1,8 @@
 /** Gives the verdict on one step of a trial in one service, and puts it into words. */
-import type { Findings, Source } from '@muster/registry/evidence';
+import type { Findings, SourceFindings } from '@muster/registry/evidence';
 import {
   addSides,
+  type CallVerdict,
   type Comparison,
   countFailures,
   describeComparison,
@@ -9,7 +10,6 @@ import {
   MOST,
   type Side,
   STANDARDS,
-  type Verdict,
 } from '@muster/verdicts';
 import { findMedian } from './choice.ts';
 import { measureReach } from './reach.ts';
@@ -51,7 +51,7 @@ type TrialFacts = {
 };
 
 /** `proof` is the source in whose calls to the instances the harm was found. */
-type Finding = [verdict: TrialVerdict['verdict'], reason: string, proof?: Source | undefined];
+type Finding = [verdict: TrialVerdict['verdict'], reason: string, proof?: SourceFindings | undefined];
 
 export function decide(trial: ServiceTrial, facts: TrialFacts): TrialVerdict {
   const [verdict, reason, proof] = findVerdict(trial, facts);
@@ -61,14 +61,14 @@ export function decide(trial: ServiceTrial, facts: TrialFacts): TrialVerdict {
 }
 
 /** Refusals and calls that hang are no errors in the traffic figures, but a rollback may rest on them. */
-function countProof({ evidence }: Source): Pick<TrialVerdict, 'calls' | 'errors'> {
+function countProof({ evidence }: SourceFindings): Pick<TrialVerdict, 'calls' | 'errors'> {
   const { candidate } = addSides(evidence.samples);
   return { calls: candidate.calls, errors: countFailures(candidate) };
 }
 
 /** Callers and instances may see the same calls, so the source that has seen more stands for both. */
-function chooseFullest({ calls, overlapping }: Findings): Source {
-  const count = ({ totals }: Source): number => totals.candidate.calls + totals.control.calls;
+function chooseFullest({ calls, overlapping }: Findings): SourceFindings {
+  const count = ({ totals }: SourceFindings): number => totals.candidate.calls + totals.control.calls;
   return count(overlapping) > count(calls) ? overlapping : calls;
 }
 
@@ -111,12 +111,12 @@ function findVerdict(trial: ServiceTrial, facts: TrialFacts): Finding {
 }
 
 /** Evaluates the calls to the trial's instances, and the calls from them. */
-function evaluateSources(findings: Findings, isLate: boolean): (readonly [Source, Verdict])[] {
+function evaluateSources(findings: Findings, isLate: boolean): (readonly [SourceFindings, CallVerdict])[] {
   const { calls, overlapping, outgoing, called } = findings;
   // Peers that come and go during a deployment would lower a mean.
   const countUsualCalls = (side: Side): number => findMedian(called[side].map(([, count]) => count));
   const load = called.control.length > 0 ? countUsualCalls('candidate') / countUsualCalls('control') : 1;
-  const evaluateIncoming = (source: Source): [Source, Verdict] => {
+  const evaluateIncoming = (source: SourceFindings): [SourceFindings, CallVerdict] => {
     const { evidence, past } = source;
     return [source, evaluate({ evidence, past, standard: STANDARDS.setting, load, isLate })];
   };
@@ -128,7 +128,7 @@ function evaluateSources(findings: Findings, isLate: boolean): (readonly [Source
   return [...incoming.map(evaluateIncoming), [outgoing, evaluate({ ...outgoing, standard, isLate })]];
 }
 
-function describeHarm(calls: string, comparison: Comparison, control: Verdict['control']): string {
+function describeHarm(calls: string, comparison: Comparison, control: CallVerdict['control']): string {
   const { aspect } = comparison.symptom;
   const advice = aspect === 'errors' ? '' : IF_MEANT;
   return `${calls} ${ASPECTS[aspect]}: ${describeComparison(comparison)} ${CONTROLS[control]}${advice}`;

@@ -5,9 +5,9 @@ import type { Content } from '../store/edits.ts';
 import { toDefaultLayer } from '../store/layer-id.ts';
 import { toPlainKey } from '../store/own-store.ts';
 import type { StoreParts } from '../store/parts.ts';
-import type { Version } from '../store/records.ts';
-import { measureText, type Text } from '../store/texts.ts';
-import type { Draft } from '../store/writer.ts';
+import type { LayerVersion } from '../store/records.ts';
+import { type ConfigText, measureText } from '../store/texts.ts';
+import type { ChangeDraft } from '../store/writer.ts';
 
 /** One draft takes no further names beyond these sizes of its record and its texts. */
 const BYTES_MAX = { record: 256 * 1024, texts: 16 * 1024 * 1024 };
@@ -33,12 +33,12 @@ async function sightKeys({ store }: StoreParts, names: readonly string[]): Promi
 }
 
 /** Collects the versions of one draft. */
-export class Findings {
+export class FoundVersions {
   readonly #parts: StoreParts;
   readonly #id: string;
   readonly #startedAt: string;
-  readonly #versions: Version[] = [];
-  readonly #texts = new Map<string, Text>();
+  readonly #versions: LayerVersion[] = [];
+  readonly #texts = new Map<string, ConfigText>();
   readonly #bytes = { record: 0, texts: 0 };
 
   constructor(parts: StoreParts) {
@@ -57,7 +57,11 @@ export class Findings {
   }
 
   /** Adds the next version of a name's default layer, unless `fields` say otherwise. Without `content` that is a deletion. */
-  add({ name, revision }: Sighting, content: Content | undefined, fields: Partial<Version>): Version {
+  add(
+    { name, revision }: Sighting,
+    content: Content | undefined,
+    fields: Partial<LayerVersion>,
+  ): LayerVersion {
     const { table, writer } = this.#parts;
     const id = toDefaultLayer(name);
     const { format, hash, sourceHash } = content ?? {};
@@ -78,12 +82,12 @@ export class Findings {
   }
 
   /** Returns `undefined` if nothing was added. */
-  toDraft(): Draft | undefined {
+  toDraft(): ChangeDraft | undefined {
     const proposal = { id: this.#id, startedAt: this.#startedAt, layers: this.#versions };
     return this.#versions.length > 0 ? { proposal, texts: this.#texts, replaced: [] } : undefined;
   }
 
-  #addText(text: Text): Pick<Version, 'textId' | 'bytes'> {
+  #addText(text: ConfigText): Pick<LayerVersion, 'textId' | 'bytes'> {
     const textId = `${this.#id}/${this.#versions.length}`;
     const bytes = measureText(text);
     this.#texts.set(textId, text);
@@ -93,11 +97,11 @@ export class Findings {
 }
 
 /** Adds what a key shows, if anything. */
-type Examine = (findings: Findings, key: Sighting) => Promise<void>;
+type Examine = (findings: FoundVersions, key: Sighting) => Promise<void>;
 
 /** Examines the keys of names, from the first on, until a draft is full. Resolves with that, and with the names that are left. */
 export async function examineKeys(parts: StoreParts, names: readonly string[], examine: Examine) {
-  const findings = new Findings(parts);
+  const findings = new FoundVersions(parts);
   let count = 0;
   while (count < names.length && !findings.isFull)
     for (const key of await sightKeys(parts, names.slice(count, count + READ_AT_ONCE))) {

@@ -4,9 +4,9 @@ import { configVersionsPrefix, decodeConfigVersion, unless } from '@muster/contr
 import { toDefaultLayer } from '../store/layer-id.ts';
 import { type OwnStore, toPlainKey } from '../store/own-store.ts';
 import type { StoreParts } from '../store/parts.ts';
-import { findFallback, type Version } from '../store/records.ts';
+import { findFallback, type LayerVersion } from '../store/records.ts';
 import { HISTORY } from '../store/settle.ts';
-import { type Findings, type Sighting, writeFindings } from './findings.ts';
+import { type FoundVersions, type Sighting, writeFindings } from './findings.ts';
 import { parseKeyName } from './key-names.ts';
 
 const FIELDS = { shows: 'values', charsMax: 100 } as const;
@@ -61,11 +61,11 @@ async function readPutsBetween(store: OwnStore, since: number, present: Sighting
 
 async function addVersions(
   { worker }: StoreParts,
-  findings: Findings,
+  findings: FoundVersions,
   writes: readonly Write[],
 ): Promise<void> {
-  const added = new Map<number, Version>();
-  let current: { readonly version: Version; readonly json: string | undefined } | undefined;
+  const added = new Map<number, LayerVersion>();
+  let current: { readonly version: LayerVersion; readonly json: string | undefined } | undefined;
   let last = 0;
   for (const write of writes) {
     const { kept } = write;

@@ -2,15 +2,15 @@
 import { sleep, toSpan, Waiters } from '@muster/base';
 import { CONFIG_PREFIX, describePublishing, formatEpoch, isOnlyAdopted, KvError } from '@muster/contract';
 import type { KeyValue, WatchBatch } from '@muster/kv';
-import { type Position, Reflector } from '@muster/registry';
+import { Reflector, type StorePosition } from '@muster/registry';
 import { SCAN_LIMITS, scan } from '@muster/store-access';
 import { follow } from '../store/follow.ts';
 import { isDefaultLayer, toDefaultLayer, toLayerKey } from '../store/layer-id.ts';
 import type { News } from '../store/live-records.ts';
 import { toPlainKey } from '../store/own-store.ts';
 import type { PlainKeys, StoreParts } from '../store/parts.ts';
-import { decodeRecord, type Head, ifExists, toLiveKey } from '../store/records.ts';
-import type { Draft } from '../store/writer.ts';
+import { decodeRecord, ifExists, type LayerHead, toLiveKey } from '../store/records.ts';
+import type { ChangeDraft } from '../store/writer.ts';
 import { importHistories } from './import.ts';
 import { parseKeyName } from './key-names.ts';
 import { needsRepair, repairCopies } from './repair.ts';
@@ -82,13 +82,13 @@ export class PlainKeyKeeper implements PlainKeys {
     if (name !== undefined) throw createPlainKeyError(name);
   }
 
-  check(draft: Draft): Promise<void> {
+  check(draft: ChangeDraft): Promise<void> {
     return refuseLayersOverKeys(this.#parts, draft);
   }
 
-  async propose(plan: () => Promise<Draft | undefined>): Promise<void> {
+  async propose(plan: () => Promise<ChangeDraft | undefined>): Promise<void> {
     const done = new Set<string>();
-    let takeover: Draft | undefined;
+    let takeover: ChangeDraft | undefined;
     do {
       await this.#parts.writer.propose(async () => {
         const draft = await plan();
@@ -109,13 +109,13 @@ export class PlainKeyKeeper implements PlainKeys {
       ]),
     );
     const hasCopy = ([kv]: readonly KeyValue[] = []) => {
-      const head = kv && decodeRecord<Head>(kv.value);
+      const head = kv && decodeRecord<LayerHead>(kv.value);
       return ifExists(head?.current) !== undefined && !isOnlyAdopted(head?.current, head);
     };
     return names.filter((_, at) => found[2 * at]?.length && !hasCopy(found[2 * at + 1]));
   }
 
-  async #list(previous: Position | undefined): Promise<Position> {
+  async #list(previous: StorePosition | undefined): Promise<StorePosition> {
     const { table } = this.#parts;
     const header = await table.sync();
     const isSameStore =
@@ -130,7 +130,7 @@ export class PlainKeyKeeper implements PlainKeys {
   }
 
   /** Suspects the keys of all configurations, and lists the names without a head that have keys `config/NAME@N`. */
-  async #scan(): Promise<{ position: Position; histories: string[] }> {
+  async #scan(): Promise<{ position: StorePosition; histories: string[] }> {
     const { store, table } = this.#parts;
     const absent = new Set(table.listNames());
     const histories = new Set<string>();

@@ -5,22 +5,22 @@ import { toPlainKey } from '../store/own-store.ts';
 import type { StoreParts } from '../store/parts.ts';
 import { ifExists } from '../store/records.ts';
 import { holdsText } from '../store/settle.ts';
-import type { Draft } from '../store/writer.ts';
+import type { ChangeDraft } from '../store/writer.ts';
 import { examineKeys } from './findings.ts';
 
 const REASON = 'the plain key held this before the name was published';
 
 /** Lists the names that a draft gives a layer, and whose default layer does not exist yet. */
-function listNewNames({ table }: StoreParts, { proposal }: Draft): string[] {
+function listNewNames({ table }: StoreParts, { proposal }: ChangeDraft): string[] {
   const names = new Set(proposal.layers.flatMap((version) => ifExists(version)?.name ?? []));
   return [...names].filter((name) => !table.getCurrent(toDefaultLayer(name)));
 }
 
-const mapDefaultTexts = ({ proposal, texts }: Draft) =>
+const mapDefaultTexts = ({ proposal, texts }: ChangeDraft) =>
   new Map(proposal.layers.filter(isDefaultLayer).map(({ name, textId = '' }) => [name, texts.get(textId)]));
 
 /** Rejects with CONFLICT if a draft would lay a namespace's layer over a plain key, whose value no reader gets. */
-export async function refuseLayersOverKeys(parts: StoreParts, draft: Draft): Promise<void> {
+export async function refuseLayersOverKeys(parts: StoreParts, draft: ChangeDraft): Promise<void> {
   const texts = mapDefaultTexts(draft);
   const isFirstLayer = (name: string) => !texts.get(name) && parts.table.listVersions(name).length === 0;
   const names = listNewNames(parts, draft).filter(isFirstLayer);
@@ -34,7 +34,7 @@ export async function refuseLayersOverKeys(parts: StoreParts, draft: Draft): Pro
 }
 
 /** Drafts the versions that have to be written before `draft`, apart from those of the names that are `done`. */
-export async function draftTakeover(parts: StoreParts, draft: Draft, done: ReadonlySet<string>) {
+export async function draftTakeover(parts: StoreParts, draft: ChangeDraft, done: ReadonlySet<string>) {
   const { table } = parts;
   const texts = mapDefaultTexts(draft);
   const secrets = new Set(draft.proposal.layers.flatMap(({ name, secret }) => (secret ? name : [])));

@@ -1,7 +1,7 @@
 /** The layer around `EtcdApi` that refuses a client's write of a configuration's key, whichever protocol it comes by. */
 import { binaryString, compareBytes, equalBytes, toSpan } from '@muster/base';
 import { CONFIG_PREFIX, describeCopy, GrpcCode, KvError, unless } from '@muster/contract';
-import type { CallOptions, EtcdApi, RequestOp, TxnRequest } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions, RequestOp, TxnRequest } from '@muster/kv';
 import { probeWrites } from '../store/access.ts';
 import { toDefaultLayer } from '../store/layer-id.ts';
 import { toPlainKey } from '../store/own-store.ts';
@@ -19,7 +19,7 @@ type Write = {
 
 /** Returns the writes that keep clients from the keys of configurations. */
 export function guardCopies(api: EtcdApi, getTable: () => ConfigTable): Partial<EtcdApi> {
-  const pass = <Result>(op: RequestOp, call: CallOptions, send: () => Promise<Result>) => {
+  const pass = <Result>(op: RequestOp, call: EtcdCallOptions, send: () => Promise<Result>) => {
     const writes = call.internal ? [] : listWrites(op, []);
     return writes.length === 0 ? send() : check(api, getTable(), writes, call).then(send);
   };
@@ -33,7 +33,7 @@ export function guardCopies(api: EtcdApi, getTable: () => ConfigTable): Partial<
   };
 }
 
-async function check(api: EtcdApi, table: ConfigTable, writes: readonly Write[], call: CallOptions) {
+async function check(api: EtcdApi, table: ConfigTable, writes: readonly Write[], call: EtcdCallOptions) {
   // A gateway that may not read the configurations serves none.
   await unless('NOT_CAPABLE', Promise.resolve(table.sync()));
 

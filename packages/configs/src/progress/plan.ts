@@ -1,7 +1,7 @@
 /** Begins and ends the progress of a change, for the transactions of the store. */
 import { parseSeconds } from '@muster/contract';
 import { FieldError } from '@muster/services';
-import type { Plan, Progress, RolloutState } from './progress.ts';
+import type { ChangeProgress, RolloutPlan, RolloutState } from './progress.ts';
 
 /** The limit on the changes that are not done. */
 export const OPEN_CHANGES_MAX = 1000;
@@ -26,21 +26,21 @@ export type PlanOptions = {
 };
 
 /** Returns the progress of a change that is about to be offered. Throws a `FieldError`. */
-export function startProgress(options: PlanOptions, wallMs: number): Progress {
+export function startProgress(options: PlanOptions, wallMs: number): ChangeProgress {
   return { state: 'offered', plan: parsePlan(options), changedAtMs: wallMs, step: 0, trial: [] };
 }
 
 /** Returns the progress of an open change that ends now. The elected server marks it as done when its readers have followed. */
 export function endProgress(
-  progress: Progress,
+  progress: ChangeProgress,
   state: Exclude<RolloutState, 'offered' | 'trial'>,
   reason: string | undefined,
   wallMs: number,
-): Progress {
+): ChangeProgress {
   return { ...progress, state, changedAtMs: wallMs, ...(reason !== undefined && { reason }) };
 }
 
-function parsePlan({ now, force, steps, every, minCalls, skipsTrial }: PlanOptions): Plan {
+function parsePlan({ now, force, steps, every, minCalls, skipsTrial }: PlanOptions): RolloutPlan {
   const asksForTrial = (steps ?? every ?? minCalls) !== undefined;
   if (now && asksForTrial)
     throw new FieldError('now', 'either now, which skips the trial, or steps, every and minCalls', 'query');

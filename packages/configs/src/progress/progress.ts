@@ -6,7 +6,7 @@ import type { ConfigHiding, ConfigRollout } from '@muster/contract';
 export type RolloutState = 'offered' | 'trial' | 'promoted' | 'refused' | 'rolled-back' | 'replaced';
 
 /** How the author wants a change to be rolled out. */
-export type Plan = {
+export type RolloutPlan = {
   /** For each step of the trial, the percentage of a service's readers that has the value. Without steps there is no trial. */
   readonly steps: readonly number[];
   /** The seconds for which each step is watched. */
@@ -47,9 +47,9 @@ export type TrialGroup = {
 /** How the readers stand. */
 export type Summary = Pick<ConfigRollout, 'readers' | 'attention' | 'unknown'>;
 
-export type Progress = {
+export type ChangeProgress = {
   readonly state: RolloutState;
-  readonly plan: Plan;
+  readonly plan: RolloutPlan;
   /** The time of the last transition, in milliseconds since 1970. It is only shown, because the servers' clocks may differ. */
   readonly changedAtMs: number;
   /** The step of the trial, counted from 1. It is 0 before the trial. */
@@ -79,7 +79,7 @@ export type Progress = {
 };
 
 /** A dry run is an offer that never goes further. */
-export const DRY_RUN_PROGRESS: Progress = {
+export const DRY_RUN_PROGRESS: ChangeProgress = {
   state: 'offered',
   plan: { steps: [], every: 0 },
   changedAtMs: 0,
@@ -87,15 +87,15 @@ export const DRY_RUN_PROGRESS: Progress = {
   trial: [],
 };
 
-export const isOpen = ({ state }: Progress) => state === 'offered' || state === 'trial';
+export const isOpen = ({ state }: ChangeProgress) => state === 'offered' || state === 'trial';
 
 /** Shortens a reader's id for the record. */
 export const hashReader = (id: string) => crc32c(utf8(id)).toString(36);
 
-const trialReaders = new WeakMap<Progress, ReadonlySet<string>>();
+const trialReaders = new WeakMap<ChangeProgress, ReadonlySet<string>>();
 
 /** Returns whether the record names a reader for the trial, which may be over. */
-export function isNamed(progress: Progress, readerId: string): boolean {
+export function isNamed(progress: ChangeProgress, readerId: string): boolean {
   const named = trialReaders.getOrInsertComputed(
     progress,
     () => new Set(progress.trial.flatMap(({ readers }) => readers)),
@@ -103,22 +103,22 @@ export function isNamed(progress: Progress, readerId: string): boolean {
   return named.size > 0 && named.has(hashReader(readerId));
 }
 
-const passedOverReaders = new WeakMap<Progress, ReadonlySet<string>>();
+const passedOverReaders = new WeakMap<ChangeProgress, ReadonlySet<string>>();
 
 /** Returns whether a reader was taken off the trial, which does not choose it again. */
-export function isPassedOver(progress: Progress, readerId: string): boolean {
+export function isPassedOver(progress: ChangeProgress, readerId: string): boolean {
   const hashes = passedOverReaders.getOrInsertComputed(progress, () => new Set(progress.passedOver));
   return hashes.size > 0 && hashes.has(hashReader(readerId));
 }
 
 /** Returns whether a reader is to use the change's value now, once it has accepted it. */
-export const isOnTrial = (progress: Progress, readerId: string) =>
+export const isOnTrial = (progress: ChangeProgress, readerId: string) =>
   progress.state === 'trial' && isNamed(progress, readerId);
 
 /** Orders open changes. A reader deals only with the first that alters its value. `order` rises with each change. */
 export function compareTurns(
-  a: { readonly progress: Progress; readonly order: number },
-  b: { readonly progress: Progress; readonly order: number },
+  a: { readonly progress: ChangeProgress; readonly order: number },
+  b: { readonly progress: ChangeProgress; readonly order: number },
 ): number {
   return Number(b.progress.plan.now ?? false) - Number(a.progress.plan.now ?? false) || a.order - b.order;
 }

@@ -44,23 +44,23 @@ export type ReaderRow = ReaderFacts & {
 export type ReaderCensus = Omit<Census, 'readers'> & { readonly readers: readonly ReaderRow[] };
 
 /** What tells readers apart that otherwise stand alike. An unknown address or login is empty. */
-export type Identity = readonly [
+export type ReaderIdentity = readonly [
   id: string,
   instances: ReaderFacts['instances'],
   address: string,
   login: string,
 ];
-export type Standing = Omit<ReaderRow, 'id' | 'instances' | 'address' | 'login'>;
+export type ReaderSummary = Omit<ReaderRow, 'id' | 'instances' | 'address' | 'login'>;
 
 /** One server's readers. Those that stand alike share one entry, so that a report on thousands of them stays short. */
-export type Report = {
-  readonly groups: readonly (readonly [Standing, readonly Identity[]])[];
+export type ReaderReport = {
+  readonly groups: readonly (readonly [ReaderSummary, readonly ReaderIdentity[]])[];
   readonly isReconnecting: boolean;
   readonly isUnwatched?: boolean;
 };
 
 /** Lists the readers of a report that read one of the layers. */
-export function listRows({ groups }: Report, layers: readonly LayerId[]): ReaderRow[] {
+export function listRows({ groups }: ReaderReport, layers: readonly LayerId[]): ReaderRow[] {
   const wanted = new Set(layers.map(toLayerKey));
   const rows: ReaderRow[] = [];
   for (const [standing, identities] of groups) {

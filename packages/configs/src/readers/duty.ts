@@ -1,32 +1,32 @@
 /** Decides what a reader should have now, from the store's state and the reader's answers. */
 
 import { isOnTrial } from '../progress/progress.ts';
-import type { Answer, ReaderFacts } from './facts.ts';
+import type { AnswerState, ReaderFacts } from './facts.ts';
 import type { MergedValue, OpenChange } from './source.ts';
 import { isAhead, type Tag } from './tag.ts';
 
 export type TaggedValue = { readonly value: MergedValue; readonly tag: Tag };
 
 /** The value that a selection would have if a change were promoted. Its tag is that of the trial. */
-export type Proposal = TaggedValue & {
+export type ProposedValue = TaggedValue & {
   readonly change: OpenChange;
   /** Identifies the change and the value. */
   readonly offer: string;
 };
 
 /** What one revision of the store holds for a selection. */
-export type View = {
+export type SelectionView = {
   readonly revision: number;
   readonly promoted: TaggedValue;
   /** One for each open change of the selection's layers, in the order of their turns. */
-  readonly proposals: readonly Proposal[];
+  readonly proposals: readonly ProposedValue[];
   /** The ids of those changes whose trials nobody watches at present. No reader is to use their values. */
   readonly lapsed: readonly string[];
 };
 
 /** What a reader has last said about a value. */
-export type Response = {
-  readonly answer: Answer;
+export type ReaderResponse = {
+  readonly answer: AnswerState;
   readonly reason?: string | undefined;
   /** See `AnswerFrame.fields`. */
   readonly fields?: readonly string[] | undefined;
@@ -37,20 +37,20 @@ export type ReaderState = {
   /** The value that it has last confirmed. */
   readonly used?: Tag | undefined;
   /** The last value that it was told to take, or that it came with. */
-  readonly take?: (Response & { readonly tag: Tag }) | undefined;
+  readonly take?: (ReaderResponse & { readonly tag: Tag }) | undefined;
   /** The last offer that it got. */
-  readonly offer?: (Response & { readonly offer: string }) | undefined;
+  readonly offer?: (ReaderResponse & { readonly offer: string }) | undefined;
 };
 
 export type Duty =
   | { readonly step: 'take'; readonly target: TaggedValue }
-  | { readonly step: 'offer'; readonly target: Proposal }
+  | { readonly step: 'offer'; readonly target: ProposedValue }
   | { readonly step: 'keep'; readonly target: TaggedValue };
 
 export const isRejection = (answer: ReaderFacts['proposed']) => answer === 'refused' || answer === 'failed';
 
 /** `readerId` is absent for a client that takes no part in changes. */
-export function decideDuty(view: View, state: ReaderState, readerId: string | undefined): Duty {
+export function decideDuty(view: SelectionView, state: ReaderState, readerId: string | undefined): Duty {
   const { promoted } = view;
   const isKeeping = isAhead(state.used, promoted.value);
   const turn = readerId === undefined ? undefined : findTurn(view, state);
@@ -68,11 +68,11 @@ export function decideDuty(view: View, state: ReaderState, readerId: string | un
 
 /** Says how a reader stands with the value that it is to use, and with the open change that has this id. */
 export function assessReader(
-  view: View,
+  view: SelectionView,
   state: ReaderState,
   readerId: string,
   changeId: string | undefined,
-): Pick<ReaderFacts, 'current' | 'trial' | 'proposed' | 'reason'> & Pick<Response, 'fields'> {
+): Pick<ReaderFacts, 'current' | 'trial' | 'proposed' | 'reason'> & Pick<ReaderResponse, 'fields'> {
   const duty = decideDuty(view, state, readerId);
   const inUse = duty.step === 'take' ? duty.target : view.promoted;
   const isKeeping = !inUse.tag.isTrial && isAhead(state.used, inUse.value);
@@ -92,10 +92,10 @@ export function assessReader(
 }
 
 function assessProposal(
-  view: View,
+  view: SelectionView,
   state: ReaderState,
-  proposal: Proposal,
-): Omit<Response, 'answer'> & { readonly answer: NonNullable<ReaderFacts['proposed']> } {
+  proposal: ProposedValue,
+): Omit<ReaderResponse, 'answer'> & { readonly answer: NonNullable<ReaderFacts['proposed']> } {
   const { mistake } = proposal.value;
   if (mistake !== undefined) return { answer: 'refused', reason: mistake, fields: [] };
   if (!isAlteredBy(proposal, view, state)) return { answer: 'same' };
@@ -105,27 +105,27 @@ function assessProposal(
   return taken.answer === 'pending' ? findOfferResponse(state, proposal) : taken;
 }
 
-const findTurn = (view: View, state: ReaderState) =>
+const findTurn = (view: SelectionView, state: ReaderState) =>
   view.proposals.find(
     (proposal) => proposal.value.mistake === undefined && isAlteredBy(proposal, view, state),
   );
 
 /** A reader that is ahead is concerned only by a change that ends that, even if the store's value stays the same. */
-function isAlteredBy({ value }: Proposal, { promoted }: View, { used }: ReaderState): boolean {
+function isAlteredBy({ value }: ProposedValue, { promoted }: SelectionView, { used }: ReaderState): boolean {
   return isAhead(used, promoted.value) ? !isAhead(used, value) : value.hash !== promoted.value.hash;
 }
 
 /** A reader that comes from another server with the trial's value has accepted it there. */
-function hasAccepted(state: ReaderState, proposal: Proposal): boolean {
+function hasAccepted(state: ReaderState, proposal: ProposedValue): boolean {
   return (
     findOfferResponse(state, proposal).answer === 'accepted' || state.take?.tag.hash === proposal.value.hash
   );
 }
 
-const PENDING: Response = { answer: 'pending' };
+const PENDING: ReaderResponse = { answer: 'pending' };
 
-export const findTakeResponse = ({ take }: ReaderState, { value }: TaggedValue): Response =>
+export const findTakeResponse = ({ take }: ReaderState, { value }: TaggedValue): ReaderResponse =>
   take?.tag.hash === value.hash ? take : PENDING;
 
-export const findOfferResponse = ({ offer }: ReaderState, proposal: Proposal): Response =>
+export const findOfferResponse = ({ offer }: ReaderState, proposal: ProposedValue): ReaderResponse =>
   offer?.offer === proposal.offer ? offer : PENDING;

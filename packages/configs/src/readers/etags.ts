@@ -1,13 +1,13 @@
 /** The tags of plain reads, and the conditions that clients make of them. */
-import { type LayerId, listLayers, type Selection, toConfigLayer } from '../store/layer-id.ts';
-import type { Version } from '../store/records.ts';
+import { type LayerId, type LayerSelection, listLayers, toConfigLayer } from '../store/layer-id.ts';
+import type { LayerVersion } from '../store/records.ts';
 import { toStamp } from './table-source.ts';
 import { createTag, parseTag } from './tag.ts';
 
-const selectLayer = ({ name, ns, lane }: LayerId): Selection => ({ names: [name], ns, lane });
+const selectLayer = ({ name, ns, lane }: LayerId): LayerSelection => ({ names: [name], ns, lane });
 
 /** Makes the tag of one version of a layer. It has no hash, so it says nothing about a secret's value. */
-export function createVersionTag(version: Version): string {
+export function createVersionTag(version: LayerVersion): string {
   const selection = selectLayer(version);
   const beneath = listLayers(selection)
     .slice(1)
@@ -17,7 +17,7 @@ export function createVersionTag(version: Version): string {
 }
 
 /** Whether a client has read this version of a layer, alone or over the layers beneath it. `version` is absent for a missing layer. */
-export function namesVersion(tag: string, id: LayerId, version: Version | undefined): boolean {
+export function namesVersion(tag: string, id: LayerId, version: LayerVersion | undefined): boolean {
   const read = parseTag(selectLayer(id), tag);
   if (read === undefined || read.isTrial) return false;
 

@@ -2,7 +2,7 @@
 import type { ConfigLayer } from '@muster/contract';
 
 /** What a reader has last said about one value. It is `pending` until it says anything. */
-export type Answer = 'pending' | 'checking' | 'accepted' | 'refused' | 'taking' | 'taken' | 'failed';
+export type AnswerState = 'pending' | 'checking' | 'accepted' | 'refused' | 'taking' | 'taken' | 'failed';
 
 /** One subscription of a reader to a list of configurations. */
 export type ReaderFacts = {
@@ -26,14 +26,14 @@ export type ReaderFacts = {
    */
   readonly wasCutOff?: true;
   /** Its answer for the value that it is to use now, or `ahead` if it keeps a newer one. It is `taken` only while it uses that value. */
-  readonly current: Answer | 'ahead';
+  readonly current: AnswerState | 'ahead';
   /** The value that it is to use now is on trial, in this change or in another. */
   readonly trial?: true;
   /**
    * Its answer for the value that it would have if the change were promoted now. It is `same` if that is the promoted value,
    * and `busy` while another change has its turn. It is absent unless the change is open.
    */
-  readonly proposed?: Answer | 'same' | 'busy';
+  readonly proposed?: AnswerState | 'same' | 'busy';
   /** Why it refused the proposed value or failed with it, or else the promoted value. */
   readonly reason?: string;
   /** The paths that its schema dropped from the last value that it accepted or took. */

@@ -1,26 +1,32 @@
 /** A subscription with its client's permissions. It tells a transport what to send, and when to end. */
 import { isScopedToken, KvError } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
-import type { Selection } from '../store/layer-id.ts';
+import type { EtcdCallOptions } from '@muster/kv';
+import type { LayerSelection } from '../store/layer-id.ts';
 import { GuardedKeys, type Guards } from './guards.ts';
 import type { Readers } from './readers.ts';
-import type { Client, SecretReads } from './secret-reads.ts';
+import type { SecretReader, SecretReads } from './secret-reads.ts';
 import { withoutClient } from './shared-reads.ts';
 import type { MergedValue } from './source.ts';
-import type { Departure, Instruction, Reader, ReaderAnswer, Subscription } from './subscription.ts';
+import type {
+  Departure,
+  Instruction,
+  ReaderAnswer,
+  ReaderClient,
+  ReaderSubscription,
+} from './subscription.ts';
 
-export type FollowRequest = Selection & {
+export type FollowRequest = LayerSelection & {
   /** The tag of the value that the client uses. */
   readonly tag?: string | undefined;
   /** What the client says about itself. */
-  readonly reader?: Pick<Reader, 'id' | 'instances' | 'connection'> | undefined;
+  readonly reader?: Pick<ReaderClient, 'id' | 'instances' | 'connection'> | undefined;
   /** For an HTTP client, the tag of its last response, and why it refuses that. */
   readonly poll?: { readonly tag: string; readonly refusal: string | undefined } | undefined;
 };
 
 export type FollowerSink = {
   /** Returns the options of a call with the client's latest token. */
-  call(): CallOptions;
+  call(): EtcdCallOptions;
   /** After `false`, the transport calls `pump` when it has room again. */
   hasRoom(): boolean;
   tell(instruction: Instruction): void;
@@ -33,11 +39,11 @@ export type FollowerDeps = {
   readonly guards: Guards;
   readonly secretReads: SecretReads;
   /** Reads the newest value with the client's permissions. The readers' source has reached it afterwards. */
-  read(selection: Selection, call: CallOptions): Promise<MergedValue>;
+  read(selection: LayerSelection, call: EtcdCallOptions): Promise<MergedValue>;
   /** Rejects unless the client may read this value now. */
-  check(selection: Selection, value: MergedValue, call: CallOptions): Promise<void>;
+  check(selection: LayerSelection, value: MergedValue, call: EtcdCallOptions): Promise<void>;
   /** Returns the client as a reader, with those of its claims that hold, or `undefined` if it takes no part in changes. */
-  admit(request: FollowRequest, call: CallOptions): Promise<Reader | undefined>;
+  admit(request: FollowRequest, call: EtcdCallOptions): Promise<ReaderClient | undefined>;
 };
 
 const UNREADABLE_OFFER = 'its login may not read all layers of the new value';
@@ -53,13 +59,13 @@ export class Follower {
   readonly #request: FollowRequest;
   readonly #sink: FollowerSink;
   #keys: GuardedKeys;
-  #subscription: Subscription | undefined;
+  #subscription: ReaderSubscription | undefined;
   /** The last value that the client was found to be permitted to read. */
   #permitted: MergedValue | undefined;
   /** The checks of permissions that are under way. Nothing may be told meanwhile. */
   readonly #checks = new Set<Promise<void>>();
   /** The client's identity, once it has got a secret. A subscription outlives the token that tells this. */
-  #client: Client | undefined;
+  #client: SecretReader | undefined;
   #isClosed = false;
 
   constructor(deps: FollowerDeps, request: FollowRequest, sink: FollowerSink) {

@@ -7,9 +7,9 @@ import {
   KvError,
   type ReaderCounts,
 } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import type { Registry } from '@muster/registry';
-import { type LayerId, type Selection, toLayerId, toLayerKey } from '../store/layer-id.ts';
+import { type LayerId, type LayerSelection, toLayerId, toLayerKey } from '../store/layer-id.ts';
 import type { Value } from '../store/merged-values.ts';
 import type { StoreParts } from '../store/parts.ts';
 import type { ConfigQueries } from '../store/queries.ts';
@@ -90,12 +90,12 @@ export class Following {
   }
 
   /** Merges a selection's layers, and gives the value its tag. */
-  read(selection: Selection, call: CallOptions): Promise<Reading> {
+  read(selection: LayerSelection, call: EtcdCallOptions): Promise<Reading> {
     const reading = this.#readShared(selection, call);
     return this.#parts.secretReads.audit(selection, call, reading, ({ value }) => listSecrets(value));
   }
 
-  #readShared(selection: Selection, call: CallOptions): Promise<Reading> {
+  #readShared(selection: LayerSelection, call: EtcdCallOptions): Promise<Reading> {
     const { queries, source } = this.#parts;
     return this.#reads.read(identifySelection(selection), call, async (shared) => {
       const { value } = await queries.read(selection, shared);
@@ -105,7 +105,7 @@ export class Following {
   }
 
   /** Works like `read`, for the value that readers had before the one with this tag. */
-  async readBefore(selection: Selection, tag: string, call: CallOptions) {
+  async readBefore(selection: LayerSelection, tag: string, call: EtcdCallOptions) {
     const layers = parseTag(selection, tag)?.layers;
     const detail =
       'query /before: expected the ETag of a value of these configurations, in this namespace and lane';
@@ -124,7 +124,7 @@ export class Following {
   /** Waits up to `ms` for news, or until the signal fires. `gone` tells that the client has left, which makes a reader silent. */
   async poll(
     request: FollowRequest,
-    call: CallOptions,
+    call: EtcdCallOptions,
     {
       ms,
       signal,
@@ -161,7 +161,11 @@ export class Following {
   }
 
   /** Lists the readers of a layer at all servers, with their answers to its open change. */
-  async listReaders(id: LayerId, limit: number | undefined, call: CallOptions): Promise<ConfigReaderList> {
+  async listReaders(
+    id: LayerId,
+    limit: number | undefined,
+    call: EtcdCallOptions,
+  ): Promise<ConfigReaderList> {
     const { table, access, readers } = this.#parts;
     await access.checkHistory(id, call);
     await table.sync();
@@ -190,7 +194,7 @@ export class Following {
   /** Adds the counts of their readers to configurations whose layers the client may read. */
   async addCounts<Config extends { readonly name: string; readonly layers: readonly LayerId[] }>(
     configs: readonly Config[],
-    call: CallOptions,
+    call: EtcdCallOptions,
   ): Promise<(Config & { readers: ReaderCounts })[]> {
     const layers = configs.flatMap((config) => config.layers);
     const census =
@@ -209,7 +213,7 @@ export class Following {
   }
 
   /** Puts the reasons of a secret's readers into a change, as far as the client may read that secret. No record has them. */
-  async revealReasons(rollout: ConfigRollout, call: CallOptions): Promise<ConfigRollout> {
+  async revealReasons(rollout: ConfigRollout, call: EtcdCallOptions): Promise<ConfigRollout> {
     const hasHidden =
       rollout.reason?.includes(HIDDEN_REASON) ||
       rollout.attention.some(({ reason }) => reason === HIDDEN_REASON);
@@ -247,7 +251,7 @@ export class Following {
     return ids.filter((id) => keys.has(toLayerKey(id)));
   }
 
-  async #reveal(rows: readonly ReaderRow[], call: CallOptions): Promise<ReaderRow[]> {
+  async #reveal(rows: readonly ReaderRow[], call: EtcdCallOptions): Promise<ReaderRow[]> {
     const revealed: ReaderRow[] = [];
     const known = new Map<string, boolean>();
     for (const row of rows) {
@@ -262,7 +266,7 @@ export class Following {
   async #mayReadSecrets(
     ids: readonly LayerId[],
     known: Map<string, boolean>,
-    call: CallOptions,
+    call: EtcdCallOptions,
   ): Promise<boolean> {
     for (const id of ids) {
       const key = toLayerKey(id);

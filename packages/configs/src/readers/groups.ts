@@ -1,32 +1,38 @@
 /** Sorts the readers of a topic into the groups of a report. */
 import { listLayers, toLayerId, toLayerKey } from '../store/layer-id.ts';
-import { HIDDEN_REASON, type Identity, type ReaderRow, type Report, type Standing } from './census.ts';
+import {
+  HIDDEN_REASON,
+  type ReaderIdentity,
+  type ReaderReport,
+  type ReaderRow,
+  type ReaderSummary,
+} from './census.ts';
 import { isPathPublic, isReasonPublic } from './discretion.ts';
-import { assessReader, type View } from './duty.ts';
+import { assessReader, type SelectionView } from './duty.ts';
 import type { Stamp } from './source.ts';
-import type { Subscription } from './subscription.ts';
+import type { ReaderSubscription } from './subscription.ts';
 import { isNewer } from './tag.ts';
 import type { Topic } from './topic.ts';
 
 /** An HTTP reader is `resting` between two polls. */
 export type Presence = ReaderRow['presence'] | 'resting';
 
-export type Assessment = ReturnType<typeof assessReader>;
+export type ReaderAssessment = ReturnType<typeof assessReader>;
 
 /** The topic must have a view. `locate` returns `undefined` for a subscription that does not count. `forAll` replaces the readers' own answers. */
 export function groupReaders(
   topic: Topic,
   changeId: string | undefined,
-  locate: (subscription: Subscription) => Presence | undefined,
-  forAll?: Assessment,
-): Report['groups'] {
-  const groups = new Map<string, [Standing, Identity[]]>();
+  locate: (subscription: ReaderSubscription) => Presence | undefined,
+  forAll?: ReaderAssessment,
+): ReaderReport['groups'] {
+  const groups = new Map<string, [ReaderSummary, ReaderIdentity[]]>();
   for (const subscription of topic.subscriptions) {
     const { reader, state, ignored, lastReason, isUncounted } = subscription;
     const presence = reader && locate(subscription);
     if (reader === undefined || presence === undefined) continue;
 
-    const assessment = forAll ?? assessReader(topic.view as View, state, reader.id, changeId);
+    const assessment = forAll ?? assessReader(topic.view as SelectionView, state, reader.id, changeId);
     const { current, proposed, trial, reason, fields } = assessment;
     const answers = [current, proposed, ignored, reason, JSON.stringify(fields), lastReason, isUncounted];
     const key = [presence, subscription.wasCutOff, trial, state.used?.text, ...answers].join('\n');
@@ -41,12 +47,12 @@ export function groupReaders(
 }
 
 function describeStanding(
-  { topic, state, ignored, lastReason, isUncounted, wasCutOff }: Subscription,
-  { fields, ...assessment }: Assessment,
+  { topic, state, ignored, lastReason, isUncounted, wasCutOff }: ReaderSubscription,
+  { fields, ...assessment }: ReaderAssessment,
   presence: Presence,
-): Standing {
+): ReaderSummary {
   const { names, ns, lane } = topic.selection;
-  const { promoted, proposals } = topic.view as View;
+  const { promoted, proposals } = topic.view as SelectionView;
   const values = [promoted, ...proposals].map(({ value }) => value);
   const versions = values.flatMap((value) => value.versions);
   const secrets = versions.filter(({ secret }) => secret).map(toLayerId);
@@ -72,7 +78,7 @@ function describeStanding(
 }
 
 function listNewerLayers({ selection, view }: Topic, own: readonly Stamp[]): string[] {
-  const stored = (view as View).promoted.value.stamps;
+  const stored = (view as SelectionView).promoted.value.stamps;
   return listLayers(selection)
     .filter((_, i) => isNewer(own[i] as Stamp, stored[i] as Stamp))
     .map(toLayerKey);

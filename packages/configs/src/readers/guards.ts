@@ -4,7 +4,7 @@
  */
 import { toSpan, utf8 } from '@muster/base';
 import { formatEpoch, type KvError } from '@muster/contract';
-import type { CallOptions, WatchHandle, WatchResponse } from '@muster/kv';
+import type { EtcdCallOptions, WatchHandle, WatchResponse } from '@muster/kv';
 import { type StoreContext, toCancelError } from '@muster/store-access';
 
 /** Hears that a guard has ended. */
@@ -33,7 +33,7 @@ export class Guards {
   }
 
   /** `scope` is a key, or a prefix that ends with a slash. */
-  hold(scope: string, call: CallOptions, holder: Holder): Guard {
+  hold(scope: string, call: EtcdCallOptions, holder: Holder): Guard {
     const id = `${call.token ?? ''} ${scope}`;
     const guard = this.#guards.get(id) ?? this.#open(id, scope, call);
     guard.holders.add(holder);
@@ -48,7 +48,7 @@ export class Guards {
     guard.refusal.resolve(undefined);
   }
 
-  #open(id: string, scope: string, call: CallOptions): Guard {
+  #open(id: string, scope: string, call: EtcdCallOptions): Guard {
     const guard: Guard = { id, holders: new Set(), refusal: Promise.withResolvers() };
     this.#guards.set(id, guard);
 
@@ -109,7 +109,7 @@ export class GuardedKeys {
   }
 
   /** Rejects as the store refuses one of the keys. */
-  async add(keys: readonly string[], call: CallOptions): Promise<void> {
+  async add(keys: readonly string[], call: EtcdCallOptions): Promise<void> {
     for (const key of keys) if (!this.#keys.has(key)) await this.#addKey(key, call);
   }
 
@@ -120,7 +120,7 @@ export class GuardedKeys {
   }
 
   /** Tries the widest prefix first, so that a client with thousands of configurations mostly needs one watch. */
-  async #addKey(key: string, call: CallOptions): Promise<void> {
+  async #addKey(key: string, call: EtcdCallOptions): Promise<void> {
     for (const scope of listScopes(key)) {
       if (this.#isReleased) return;
 

@@ -3,7 +3,7 @@ import type { ClientId } from '@muster/admission';
 import { type Clock, type Steps, waitAtMost } from '@muster/base';
 import { CALLER_RETURN_MS, KvError } from '@muster/contract';
 import { describeUnknown, type PeerQueries } from '@muster/registry';
-import { type Selection, toLayerKey } from '../store/layer-id.ts';
+import { type LayerSelection, toLayerKey } from '../store/layer-id.ts';
 import { AbsentMembers } from './absent-members.ts';
 import {
   type CensusQuestion,
@@ -11,18 +11,18 @@ import {
   mergeRows,
   type PeerQuestion,
   type ReaderCensus,
-  type Report,
+  type ReaderReport,
   toPeerQuestion,
 } from './census.ts';
 import { assessReader, isRejection } from './duty.ts';
 import type { ReaderFacts } from './facts.ts';
-import { type Assessment, groupReaders, type Presence } from './groups.ts';
+import { groupReaders, type Presence, type ReaderAssessment } from './groups.ts';
 import type { RegisteredInstances } from './registered.ts';
 import type { ConfigSource } from './source.ts';
 import {
   type Departure,
-  type Reader,
-  Subscription,
+  type ReaderClient,
+  ReaderSubscription,
   type SubscriptionListener,
   type SubscriptionOptions,
 } from './subscription.ts';
@@ -66,11 +66,11 @@ export class Readers {
   readonly #topics = new Map<string, Topic>();
   readonly #topicsByName = new Map<string, Set<Topic>>();
   /** The subscriptions of each reader to each selection, on its latest connection. */
-  readonly #byReader = new Map<string, Subscription[]>();
+  readonly #byReader = new Map<string, ReaderSubscription[]>();
   /** The readers whose subscriptions have ended, oldest first. */
-  readonly #absent = new Map<Subscription, Absence>();
+  readonly #absent = new Map<ReaderSubscription, Absence>();
   /** The subscriptions whose readers have since come by another connection. */
-  readonly #superseded = new WeakSet<Subscription>();
+  readonly #superseded = new WeakSet<ReaderSubscription>();
   #open = 0;
   /** An estimate of the characters that the topics hold, with the number of topics that may be added before the next. */
   #usage = { chars: 0, topicsUntilCount: 0 };
@@ -97,10 +97,10 @@ export class Readers {
 
   /** The caller must have checked that the client may read the value. Throws RATE_LIMITED if the table is full. */
   subscribe(
-    selection: Selection,
+    selection: LayerSelection,
     options: SubscriptionOptions,
     listener: SubscriptionListener,
-  ): Subscription {
+  ): ReaderSubscription {
     this.#forgetAbsent();
     if (this.#open >= READER_LIMITS.subscriptions) {
       const detail = `this server has ${this.#open} subscriptions to configurations, which is the limit`;
@@ -110,7 +110,7 @@ export class Readers {
     const topic = this.#topics.get(identifySelection(selection)) ?? this.#addTopic(selection);
     if (topic.isStale) topic.refresh();
 
-    const subscription = new Subscription(topic, options, listener, this.#onClose);
+    const subscription = new ReaderSubscription(topic, options, listener, this.#onClose);
     topic.subscriptions.add(subscription);
     this.#open++;
     if (subscription.reader) this.#enter(subscription);
@@ -173,13 +173,13 @@ export class Readers {
   }
 
   /** Returns `undefined` for a subscription whose reader has since come by another connection. */
-  #locate(subscription: Subscription, nowMs: number): Presence | undefined {
+  #locate(subscription: ReaderSubscription, nowMs: number): Presence | undefined {
     return this.#superseded.has(subscription)
       ? undefined
       : findPresence(this.#absent.get(subscription), nowMs);
   }
 
-  #addTopic(selection: Selection): Topic {
+  #addTopic(selection: LayerSelection): Topic {
     this.#requireRoom();
     const { names, ns, lane, format } = selection;
     const topic = new Topic(this.#options.clock, this.#options.source, { names, ns, lane, format });
@@ -205,7 +205,7 @@ export class Readers {
   }
 
   /** A reader's new subscription takes the place of those that have ended, and of those on an earlier connection. */
-  #enter(subscription: Subscription): void {
+  #enter(subscription: ReaderSubscription): void {
     const key = identifyReader(subscription);
     const siblings = [subscription];
     for (const earlier of this.#byReader.get(key) ?? []) {
@@ -216,7 +216,7 @@ export class Readers {
     this.#byReader.set(key, siblings);
   }
 
-  readonly #onClose = (subscription: Subscription, departure: Departure): void => {
+  readonly #onClose = (subscription: ReaderSubscription, departure: Departure): void => {
     this.#open--;
     const siblings = subscription.reader && this.#byReader.get(identifyReader(subscription));
     const isLast = siblings?.length === 1 && siblings[0] === subscription;
@@ -226,7 +226,7 @@ export class Readers {
     this.#forgetAbsent();
   };
 
-  #remove(subscription: Subscription): void {
+  #remove(subscription: ReaderSubscription): void {
     const { topic, reader } = subscription;
     this.#absent.delete(subscription);
     if (reader) {
@@ -253,13 +253,13 @@ export class Readers {
     }
   }
 
-  *#answerPeer(questions: readonly PeerQuestion[]): Steps<Promise<(Report | undefined)[]>> {
+  *#answerPeer(questions: readonly PeerQuestion[]): Steps<Promise<(ReaderReport | undefined)[]>> {
     yield;
     return Promise.all(questions.map((question) => this.#report(question)));
   }
 
   /** Resolves with `undefined` if this server cannot answer as of the revision in time. */
-  async #report(question: PeerQuestion): Promise<Report | undefined> {
+  async #report(question: PeerQuestion): Promise<ReaderReport | undefined> {
     const { clock, isReconnecting } = this.#options;
     const isFollowed =
       question.layers?.some(({ name }) => this.#topicsByName.has(name)) ?? this.#topics.size > 0;
@@ -275,7 +275,7 @@ export class Readers {
     if (isWatching) for (const topic of topics) topic.renewTrial(rollout);
 
     const nowMs = clock.nowMs();
-    const locate = (subscription: Subscription) => this.#locate(subscription, nowMs);
+    const locate = (subscription: ReaderSubscription) => this.#locate(subscription, nowMs);
     const shown = topics.filter(({ view }) => view);
     const groups = shown.flatMap((topic) =>
       groupReaders(
@@ -306,7 +306,7 @@ export class Readers {
   }
 
   /** Readers whose value is still being merged need time, like those that check it. As silent ones they would soon be passed over. */
-  #assessMerging({ selection }: Topic, changeId: string): Assessment {
+  #assessMerging({ selection }: Topic, changeId: string): ReaderAssessment {
     const isOpen = this.#options.source.listOpenChanges(selection).some(({ id }) => id === changeId);
     return { current: 'taking', ...(isOpen && { proposed: 'checking' }) };
   }
@@ -326,7 +326,7 @@ export class Readers {
     return [...topics];
   }
 
-  async #forgetIfGone(subscription: Subscription, { departure, sinceMs }: Absence): Promise<void> {
+  async #forgetIfGone(subscription: ReaderSubscription, { departure, sinceMs }: Absence): Promise<void> {
     const { clock, registered } = this.#options;
     const returnMs = CALLER_RETURN_MS + (departure === 'resting' ? RESTING_MS : 0);
     const hasLeftTrial = departure === 'left' && subscription.state.take?.tag.isTrial;
@@ -334,13 +334,13 @@ export class Readers {
     if (clock.nowMs() - sinceMs < memoryMs) return;
 
     const { ns, lane } = subscription.topic.selection;
-    const { instances } = subscription.reader as Reader;
+    const { instances } = subscription.reader as ReaderClient;
     const found = await Promise.all(instances.map((instance) => registered.has({ ns, lane, ...instance })));
     if (!found.includes(true)) this.#remove(subscription);
   }
 }
 
-const identifyReader = ({ reader, topic }: Subscription) =>
+const identifyReader = ({ reader, topic }: ReaderSubscription) =>
   `${reader?.id} ${identifySelection(topic.selection)}\n${reader?.login}`;
 
 function findPresence(absence: Absence | undefined, nowMs: number): Presence {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@muster/base/testing';
-import type { Session } from '@muster/registry';
+import type { ServerSession } from '@muster/registry';
 import { instanceKey } from '@muster/services';
 import type { ReaderFacts } from './facts.ts';
 import { RegisteredInstances } from './registered.ts';
@@ -14,7 +14,7 @@ function listOthers(presences: Record<string, ReaderFacts['presence']>) {
     presence,
     instances: [{ service: 'web', id }],
   }));
-  return new RegisteredInstances(session as unknown as Session).listOthers(
+  return new RegisteredInstances(session as unknown as ServerSession).listOthers(
     readers as unknown as ReaderFacts[],
   );
 }

@@ -1,24 +1,24 @@
 /** Tells which instances are registered, for the readers that cannot be reached. */
 import { setRecent, toSpan, utf8Text } from '@muster/base';
-import type { Session } from '@muster/registry';
+import type { ServerSession } from '@muster/registry';
 import { isInstanceKey, servicesPrefix } from '@muster/services';
-import { getScope, type Selection } from '../store/layer-id.ts';
+import { getScope, type LayerSelection } from '../store/layer-id.ts';
 import type { ReaderFacts } from './facts.ts';
 import { hasLeft } from './standing.ts';
 
 /** Thousands of readers may have moved to another server, and a rollout asks about them many times a second. */
 const SHARED = { ms: 1000, services: 1000 };
 
-type Instance = Pick<Selection, 'ns' | 'lane'> & ReaderFacts['instances'][number];
+type Instance = Pick<LayerSelection, 'ns' | 'lane'> & ReaderFacts['instances'][number];
 
 type Listing = { readonly atMs: number; readonly keys: Promise<ReadonlySet<string> | undefined> };
 
 export class RegisteredInstances {
-  readonly #session: Session;
+  readonly #session: ServerSession;
   /** The keys under each service's prefix. */
   readonly #listings = new Map<string, Listing>();
 
-  constructor(session: Session) {
+  constructor(session: ServerSession) {
     this.#session = session;
   }
 

@@ -1,15 +1,15 @@
 /** Makes events of the reads of secrets, and of the attempts that are refused. */
 import { setRecent, utf8 } from '@muster/base';
 import { KvError, splitServiceName } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import type { Registry } from '@muster/registry';
 import { EVENTS_PREFIX } from '@muster/services';
-import { type LayerId, type Selection, toConfigLayer, toLayerKey } from '../store/layer-id.ts';
-import type { Version } from '../store/records.ts';
+import { type LayerId, type LayerSelection, toConfigLayer, toLayerKey } from '../store/layer-id.ts';
+import type { LayerVersion } from '../store/records.ts';
 import type { ConfigTable } from '../store/table.ts';
 
 /** The identity of a secret's reader. */
-export type Client = {
+export type SecretReader = {
   /** The name of the person, or the user of the service. It is absent without logins. */
   readonly user: string | undefined;
   /** The service, as `NS/SERVICE`. */
@@ -18,27 +18,27 @@ export type Client = {
   readonly isProgram: boolean;
 };
 
-export type ReadVersion = LayerId & Pick<Version, 'version' | 'at' | 'secret'>;
+export type ReadVersion = LayerId & Pick<LayerVersion, 'version' | 'at' | 'secret'>;
 
 /** A person's reads of one version from one address are one event in each such period, and so are refusals. */
 const PERIOD_MS = 60_000;
 const CLIENTS_MAX = 10_000;
 /** No role but that of an admin may write this key. */
 const ADMIN_KEY = utf8(EVENTS_PREFIX);
-const UNKNOWN: Client = { user: undefined, service: undefined, isProgram: false };
-const ANONYMOUS: Client = { user: undefined, service: undefined, isProgram: true };
+const UNKNOWN: SecretReader = { user: undefined, service: undefined, isProgram: false };
+const ANONYMOUS: SecretReader = { user: undefined, service: undefined, isProgram: true };
 
 export class SecretReads {
   readonly #registry: Registry;
   readonly #table: ConfigTable;
-  readonly #findName: (call: CallOptions) => Promise<string | undefined>;
+  readonly #findName: (call: EtcdCallOptions) => Promise<string | undefined>;
   /** The clients that have logged in, by their tokens. */
-  readonly #clients = new Map<string, Client>();
+  readonly #clients = new Map<string, SecretReader>();
 
   constructor(
     registry: Registry,
     table: ConfigTable,
-    findName: (call: CallOptions) => Promise<string | undefined>,
+    findName: (call: EtcdCallOptions) => Promise<string | undefined>,
   ) {
     this.#registry = registry;
     this.#table = table;
@@ -47,8 +47,8 @@ export class SecretReads {
 
   /** Resolves like `reading` once it is recorded. `listShown` names the versions of secrets whose values the result shows. */
   async audit<T>(
-    asked: Selection,
-    call: CallOptions,
+    asked: LayerSelection,
+    call: EtcdCallOptions,
     reading: Promise<T>,
     listShown: (result: T) => readonly ReadVersion[],
   ): Promise<T> {
@@ -66,7 +66,7 @@ export class SecretReads {
   }
 
   /** Resolves with `undefined` if the store cannot tell who makes the call. */
-  async identify(call: CallOptions): Promise<Client | undefined> {
+  async identify(call: EtcdCallOptions): Promise<SecretReader | undefined> {
     const { token = '' } = call;
     const client = this.#clients.get(token) ?? (await this.#findClient(call).catch(() => undefined));
     if (token && client?.user) setRecent(this.#clients, token, client, CLIENTS_MAX);
@@ -74,13 +74,17 @@ export class SecretReads {
   }
 
   /** Records that a client gets the values of these versions of secrets. It never rejects. */
-  async record(versions: readonly ReadVersion[], client: Client = UNKNOWN, call: CallOptions): Promise<void> {
+  async record(
+    versions: readonly ReadVersion[],
+    client: SecretReader = UNKNOWN,
+    call: EtcdCallOptions,
+  ): Promise<void> {
     const action = client.isProgram ? 'first-read' : 'read';
     for (const version of versions)
       if (!this.#isOfDryRun(version)) await this.#note(action, version, client, call);
   }
 
-  async #recordRefusal(asked: Selection, call: CallOptions): Promise<void> {
+  async #recordRefusal(asked: LayerSelection, call: EtcdCallOptions): Promise<void> {
     const secrets = this.#table.select(asked).filter(({ secret }) => secret);
     // The highest layer of each name stands for those beneath it.
     for (const version of new Map(secrets.map((secret) => [secret.name, secret])).values())
@@ -90,8 +94,8 @@ export class SecretReads {
   #note(
     action: 'first-read' | 'read' | 'refused',
     read: ReadVersion,
-    client: Client,
-    { source }: CallOptions,
+    client: SecretReader,
+    { source }: EtcdCallOptions,
   ) {
     const { events, context } = this.#registry;
     const { user, service } = client;
@@ -115,14 +119,14 @@ export class SecretReads {
 
   /** A dry run's value is never a version, although it has the number of the next. */
   #isOfDryRun(version: ReadVersion): boolean {
-    const isSame = (layer: Version) =>
+    const isSame = (layer: LayerVersion) =>
       layer.at === version.at &&
       toLayerKey(layer) === toLayerKey(version) &&
       layer.version === version.version;
     return this.#table.records.dryRuns.values().some(({ layers }) => layers.some(isSame));
   }
 
-  async #findClient(call: CallOptions): Promise<Client | undefined> {
+  async #findClient(call: EtcdCallOptions): Promise<SecretReader | undefined> {
     const login = this.#registry.observers.findLogin({ token: call.token });
     const permissions = await login?.findPermissions();
     if (!login || !permissions || login.isRefused) return undefined;

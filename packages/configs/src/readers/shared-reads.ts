@@ -1,5 +1,5 @@
 /** Lets equal reads share their work. A read is only ever answered by one that began after it was asked for, so none is stale. */
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 
 /** The read that is under way, and the one that all later callers wait for. */
 type Turns<T> = { running: Promise<unknown>; next: Promise<T> | undefined };
@@ -8,7 +8,7 @@ export class SharedReads<T> {
   readonly #turns = new Map<string, Turns<T>>();
 
   /** Calls share a read if they have the same `subject`, token and conditions. Calls with other credentials share none. */
-  read(subject: string, call: CallOptions, read: (call: CallOptions) => Promise<T>): Promise<T> {
+  read(subject: string, call: EtcdCallOptions, read: (call: EtcdCallOptions) => Promise<T>): Promise<T> {
     if (call.login ?? call.certificateName ?? call.impersonate) return read(call);
 
     const key = `${call.token}\n${call.internal} ${call.isPage} ${call.epoch} ${call.timeoutMs} ${subject}`;
@@ -30,4 +30,4 @@ export class SharedReads<T> {
 const ignore = () => {};
 
 /** A shared call must not end because the client that began it has left. */
-export const withoutClient = ({ caller: _, signal: __, ...call }: CallOptions): CallOptions => call;
+export const withoutClient = ({ caller: _, signal: __, ...call }: EtcdCallOptions): EtcdCallOptions => call;

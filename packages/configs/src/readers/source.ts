@@ -1,9 +1,9 @@
 /** What the readers' table needs from the store. */
 import type { ConfigLayer } from '@muster/contract';
-import type { Progress } from '../progress/progress.ts';
+import type { ChangeProgress } from '../progress/progress.ts';
 
-import type { Selection } from '../store/layer-id.ts';
-import type { Version } from '../store/records.ts';
+import type { LayerSelection } from '../store/layer-id.ts';
+import type { LayerVersion } from '../store/records.ts';
 
 /** Dates the promoted version of a layer, also if that is a deletion. Both numbers are 0 if the store knows none. */
 export type Stamp = {
@@ -21,7 +21,7 @@ export type MergedValue = {
   /** The layers that exist, lowest first. */
   readonly layers: readonly ConfigLayer[];
   /** The same layers, as the store has them. */
-  readonly versions: readonly Version[];
+  readonly versions: readonly LayerVersion[];
   /** One for each layer of `listLayers`, whether or not it exists. */
   readonly stamps: readonly Stamp[];
   /** One of the layers is a secret. */
@@ -39,7 +39,7 @@ export type OpenChange = {
   readonly id: string;
   /** It rises with each change. */
   readonly order: number;
-  readonly progress: Progress;
+  readonly progress: ChangeProgress;
 };
 
 /** A server's copy of the configurations. It moves from one whole revision of the store to the next. */
@@ -49,9 +49,9 @@ export interface ConfigSource {
   /** Resolves once the copy reflects at least this revision. Rejects if that takes too long, or the server may not read it. */
   reach(revision: number): Promise<void>;
   /** Merges the layers as they are at the time of the call, or as they would be if the change were promoted. */
-  merge(selection: Selection, changeId?: string): Promise<MergedValue>;
+  merge(selection: LayerSelection, changeId?: string): Promise<MergedValue>;
   /** Lists the open changes and the dry runs of a selection's layers, in the order of their turns. */
-  listOpenChanges(selection: Selection): OpenChange[];
+  listOpenChanges(selection: LayerSelection): OpenChange[];
   /** Calls the listener after revisions that have moved a layer of the selection, or a change of one. Returns the function that stops it. */
-  subscribe(selection: Selection, listener: () => void): () => void;
+  subscribe(selection: LayerSelection, listener: () => void): () => void;
 }

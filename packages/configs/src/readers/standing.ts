@@ -2,7 +2,7 @@
 import type { ConfigReader, ReaderCounts } from '@muster/contract';
 import type { Summary } from '../progress/progress.ts';
 import type { LayerId } from '../store/layer-id.ts';
-import type { Answer, Census, ReaderFacts } from './facts.ts';
+import type { AnswerState, Census, ReaderFacts } from './facts.ts';
 
 type Standing = ConfigReader['state'];
 
@@ -11,7 +11,7 @@ const ATTENTION_MAX = 20;
 const TROUBLES: readonly Standing[] = ['refused', 'ahead', 'silent', 'behind'];
 const RECONNECTING = 'readers that may still be reconnecting';
 
-const STANDING_BY_ANSWER: Record<Answer | 'ahead', Standing> = {
+const STANDING_BY_ANSWER: Record<AnswerState | 'ahead', Standing> = {
   pending: 'behind',
   checking: 'checking',
   accepted: 'accepted',
@@ -29,7 +29,7 @@ export const isConcerned = (reader: ReaderFacts) =>
   !hasLeft(reader) && reader.proposed !== undefined && reader.proposed !== 'same';
 
 /** Returns a reader's answer to the open change if it is asked, and otherwise its answer for the value that it is to use. */
-export function findAnswer({ proposed, current }: ReaderFacts): Answer | 'ahead' {
+export function findAnswer({ proposed, current }: ReaderFacts): AnswerState | 'ahead' {
   return proposed === undefined || proposed === 'same' || proposed === 'busy' ? current : proposed;
 }
 

@@ -7,11 +7,11 @@ import {
   findOfferResponse,
   findTakeResponse,
   isRejection,
-  type Proposal,
+  type ProposedValue,
+  type ReaderResponse,
   type ReaderState,
-  type Response,
+  type SelectionView,
   type TaggedValue,
-  type View,
 } from './duty.ts';
 import type { ReaderFacts } from './facts.ts';
 import type { MergedValue } from './source.ts';
@@ -50,7 +50,7 @@ export type Instruction = {
 export type ReaderAnswer = Omit<AnswerFrame, 't' | 'id'>;
 
 /** A client that takes part in changes. */
-export type Reader = Pick<ReaderFacts, 'id' | 'instances' | 'address'> & {
+export type ReaderClient = Pick<ReaderFacts, 'id' | 'instances' | 'address'> & {
   /** Its user, so that no other user can speak for it. */
   readonly login?: string | undefined;
   /** Stands for its connection. Subscriptions on a later connection take the place of those on an earlier one. */
@@ -68,15 +68,15 @@ export type SubscriptionOptions = {
   /** The tag of the value that the client uses. */
   readonly tag?: string | undefined;
   /** Without it the client gets only promoted values, and is not listed. */
-  readonly reader?: Reader | undefined;
+  readonly reader?: ReaderClient | undefined;
 };
 
 /** An HTTP reader is `resting` between two polls. A client is `dropped` if the server itself ends its subscription. */
 export type Departure = 'left' | 'lost' | 'resting' | 'dropped';
 
-export class Subscription {
+export class ReaderSubscription {
   readonly topic: Topic;
-  readonly reader: Reader | undefined;
+  readonly reader: ReaderClient | undefined;
   /** It is absent once the subscription is closed. */
   listener: SubscriptionListener | undefined;
   state: ReaderState;
@@ -92,19 +92,19 @@ export class Subscription {
   #unanswered = 0;
   /** It is one poll of an HTTP reader, which cannot answer before its next. */
   #isPoll = false;
-  readonly #onClose: (subscription: Subscription, departure: Departure) => void;
+  readonly #onClose: (subscription: ReaderSubscription, departure: Departure) => void;
   /** The topic's changes before the subscription began. An older view would take the client back in time. */
   readonly #sinceChanges: number;
   /** The tag and the reason that the client was told last. */
   #told: { readonly tag: string; readonly step?: string; readonly reason?: string | undefined } | undefined;
   /** The offer whose value the client still holds. */
-  #heldOffer: Proposal | undefined;
+  #heldOffer: ProposedValue | undefined;
 
   constructor(
     topic: Topic,
     { tag, reader }: SubscriptionOptions,
     listener: SubscriptionListener,
-    onClose: (subscription: Subscription, departure: Departure) => void,
+    onClose: (subscription: ReaderSubscription, departure: Departure) => void,
   ) {
     this.topic = topic;
     this.reader = reader;
@@ -187,7 +187,7 @@ export class Subscription {
   }
 
   /** Returns the proposal whose value a connected reader was last told to take. */
-  #findTried(): Proposal | undefined {
+  #findTried(): ProposedValue | undefined {
     const tag = this.state.take?.tag;
     if (!this.listener || !tag?.isTrial) return undefined;
     return this.topic.view?.proposals.find(({ value }) => value.hash === tag.hash);
@@ -207,7 +207,7 @@ export class Subscription {
     return told?.tag === tag && (told.step === undefined || (told.step === step && told.reason === reason));
   }
 
-  #instruct(duty: Duty, { revision, promoted }: View): Instruction | undefined {
+  #instruct(duty: Duty, { revision, promoted }: SelectionView): Instruction | undefined {
     const { step, target } = duty;
     const { value } = target;
     const { used, take } = this.state;
@@ -259,13 +259,13 @@ export class Subscription {
     this.#heldOffer = undefined;
   }
 
-  #noteOffer(proposal: Proposal): void {
+  #noteOffer(proposal: ProposedValue): void {
     const response = findOfferResponse(this.state, proposal);
     this.state = { ...this.state, offer: { ...response, offer: proposal.offer } };
     this.#heldOffer = proposal;
   }
 
-  #recordOfferAnswer(text: string, response: Response): boolean {
+  #recordOfferAnswer(text: string, response: ReaderResponse): boolean {
     const offer = this.state.offer?.offer;
     const isAboutOffers = response.answer !== 'taking' && response.answer !== 'taken';
     if (offer === undefined || !isAboutOffers || !text.startsWith(`${offer}.`, 2)) return false;
@@ -274,7 +274,7 @@ export class Subscription {
     return true;
   }
 
-  #recordTakeAnswer(text: string, response: Response): boolean {
+  #recordTakeAnswer(text: string, response: ReaderResponse): boolean {
     const { take } = this.state;
     const tag = take?.tag.text === text ? take.tag : parseTag(this.topic.selection, text);
     if (take === undefined || tag === undefined || response.answer === 'accepted') return false;
@@ -287,7 +287,7 @@ export class Subscription {
   }
 }
 
-function needsEvidence(target: TaggedValue | Proposal): boolean {
+function needsEvidence(target: TaggedValue | ProposedValue): boolean {
   if (!('change' in target)) return false;
   const { steps, minCalls } = target.change.progress.plan;
   return steps.length > 0 && minCalls !== 0;
@@ -297,7 +297,7 @@ function toResponse(
   answer: ReaderAnswer['state'],
   reason: string | undefined,
   fields?: readonly string[],
-): Response {
+): ReaderResponse {
   if (!isRejection(answer) || !reason) return { answer };
   const isBounded =
     fields && fields.length <= FIELDS_MAX && fields.every(({ length }) => length <= PATH_CHARS_MAX);

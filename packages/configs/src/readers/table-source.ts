@@ -6,15 +6,15 @@ import {
   getScope,
   isDefaultLayer,
   type LayerId,
+  type LayerSelection,
   listLayers,
-  type Selection,
   toConfigLayer,
   toDefaultLayer,
   toLayerKey,
 } from '../store/layer-id.ts';
 import type { Value } from '../store/merged-values.ts';
 import type { StoreParts } from '../store/parts.ts';
-import type { Version } from '../store/records.ts';
+import type { LayerVersion } from '../store/records.ts';
 import { findCandidate } from '../store/table.ts';
 import type { ConfigSource, MergedValue, OpenChange, Stamp } from './source.ts';
 
@@ -46,7 +46,7 @@ export class TableSource implements ConfigSource {
     await new Promise<void>((resolve) => store.clock.defer(resolve));
   }
 
-  async merge(selection: Selection, changeId?: string): Promise<MergedValue> {
+  async merge(selection: LayerSelection, changeId?: string): Promise<MergedValue> {
     const { table } = this.#parts;
     const change =
       changeId === undefined ? undefined : (table.getChange(changeId) ?? table.records.dryRuns.get(changeId));
@@ -67,7 +67,7 @@ export class TableSource implements ConfigSource {
     }
   }
 
-  async #mergeVersions(versions: readonly Version[], { format }: Selection): Promise<Value> {
+  async #mergeVersions(versions: readonly LayerVersion[], { format }: LayerSelection): Promise<Value> {
     const { table, values } = this.#parts;
     try {
       return await values.merge(versions, format);
@@ -79,7 +79,7 @@ export class TableSource implements ConfigSource {
   }
 
   /** Describes a value that was merged a moment ago. */
-  describe(selection: Selection, value: Value): MergedValue {
+  describe(selection: LayerSelection, value: Value): MergedValue {
     const { table } = this.#parts;
     const findVersion = (id: LayerId) => {
       const promoted = table.getPromoted(id);
@@ -91,7 +91,7 @@ export class TableSource implements ConfigSource {
     return describeValue(selection, value, listLayers(selection).map(findVersion).map(toStamp));
   }
 
-  listOpenChanges(selection: Selection): OpenChange[] {
+  listOpenChanges(selection: LayerSelection): OpenChange[] {
     const { table } = this.#parts;
     const ids = listLayers(selection);
     const changes = new Set(ids.flatMap((id) => table.findOpen(id) ?? []));
@@ -104,16 +104,16 @@ export class TableSource implements ConfigSource {
     return [...open.sort(compareTurns), ...dryRuns.sort((a, b) => b.order - a.order)];
   }
 
-  subscribe(selection: Selection, listener: () => void): () => void {
+  subscribe(selection: LayerSelection, listener: () => void): () => void {
     return this.#parts.table.subscribe(listLayers(selection).map(toLayerKey), listener);
   }
 }
 
-export function toStamp(version: Version | undefined): Stamp {
+export function toStamp(version: LayerVersion | undefined): Stamp {
   return { version: version?.version ?? 0, atMs: Date.parse(version?.at ?? '') || 0 };
 }
 
-function describeValue({ names }: Selection, value: Value, stamps: readonly Stamp[]): MergedValue {
+function describeValue({ names }: LayerSelection, value: Value, stamps: readonly Stamp[]): MergedValue {
   const { json, hash, layers: versions, secret: isSecret, publicJsons } = value;
   const probed = [...names.map(toDefaultLayer), ...versions.filter((id) => !isDefaultLayer(id))];
   const guardedBy = [

@@ -1,7 +1,7 @@
 /** The tags by which readers name their values. A tag holds all that a server needs to know about a reader that is new to it. */
 import { crc32c, utf8 } from '@muster/base';
 import type { ConfigLayer } from '@muster/contract';
-import { listLayers, type Selection, toLayerId } from '../store/layer-id.ts';
+import { type LayerSelection, listLayers, toLayerId } from '../store/layer-id.ts';
 import type { MergedValue, Stamp } from './source.ts';
 
 /** Names a value that a reader is to take. */
@@ -31,7 +31,7 @@ type OfferTag = {
 const TAG = /^([pt])\.(\w+)\.([\w-]*)\.([\w~]*)\.([\w~]*)$/;
 const OFFER_TAG = /^([ox])\.([\w-]+)\.(.*)$/;
 
-export function identifySelection({ names, ns, lane, format }: Selection): string {
+export function identifySelection({ names, ns, lane, format }: LayerSelection): string {
   const layers = `${ns} ${lane ?? ''} ${names.join(' ')}`;
   return format === undefined ? layers : `${layers} @${format}`;
 }
@@ -42,7 +42,7 @@ const parseNumber = (text = '') => Number.parseInt(text, 36) || 0;
 
 /** Makes the tag of a promoted value, or of one that is on trial in its place. */
 export function createTag(
-  selection: Selection,
+  selection: LayerSelection,
   promoted: Pick<MergedValue, 'hash' | 'layers' | 'stamps'>,
   trial?: MergedValue,
 ): Tag {
@@ -65,7 +65,7 @@ export function createTag(
 }
 
 /** Returns `undefined` for a text that is no tag of this selection. */
-export function parseTag(selection: Selection, text: string): Tag | undefined {
+export function parseTag(selection: LayerSelection, text: string): Tag | undefined {
   const [, kind, scope, hash = '', versionsText = '', stampsText = ''] = TAG.exec(text) ?? [];
   if (scope !== hashText(identifySelection(selection))) return undefined;
 
@@ -93,7 +93,7 @@ export function formatOfferTag({ offer, before, hasRefused }: OfferTag): string 
 }
 
 /** Returns `undefined` for a text that is no tag of an offer for this selection. */
-export function parseOfferTag(selection: Selection, text: string): OfferTag | undefined {
+export function parseOfferTag(selection: LayerSelection, text: string): OfferTag | undefined {
   const [, kind, offer, beforeText = ''] = OFFER_TAG.exec(text) ?? [];
   if (offer === undefined) return undefined;
 

@@ -1,10 +1,10 @@
 /** One selection with all its subscriptions at this server. It is merged once for all of them. */
 import { type Clock, setRecent } from '@muster/base';
 import { KvError } from '@muster/contract';
-import { listLayers, type Selection, toLayerKey } from '../store/layer-id.ts';
-import type { View } from './duty.ts';
+import { type LayerSelection, listLayers, toLayerKey } from '../store/layer-id.ts';
+import type { SelectionView } from './duty.ts';
 import type { ConfigSource, MergedValue, OpenChange } from './source.ts';
-import type { Instruction, Subscription } from './subscription.ts';
+import type { Instruction, ReaderSubscription } from './subscription.ts';
 import { createTag, identifyOffer } from './tag.ts';
 import { TrialLeases } from './trial-leases.ts';
 
@@ -12,15 +12,15 @@ import { TrialLeases } from './trial-leases.ts';
 const SHARED_INSTRUCTIONS_MAX = 16;
 
 /** The part of a view that comes from the store. */
-type Stored = Omit<View, 'lapsed'>;
+type Stored = Omit<SelectionView, 'lapsed'>;
 
 export class Topic {
-  readonly selection: Selection;
+  readonly selection: LayerSelection;
   /** The layers that the selection reads if they exist, each as `toLayerKey` names it. */
   readonly layers: ReadonlySet<string>;
-  readonly subscriptions = new Set<Subscription>();
+  readonly subscriptions = new Set<ReaderSubscription>();
   /** It is absent until the values have been merged for the first time. */
-  view: View | undefined;
+  view: SelectionView | undefined;
   /** Counts the changes that have concerned this selection. */
   changes = 0;
   /** How many of those changes `view` reflects. */
@@ -32,7 +32,7 @@ export class Topic {
   readonly #leases: TrialLeases;
   readonly #instructions = new Map<string, Instruction>();
 
-  constructor(clock: Clock, source: ConfigSource, selection: Selection) {
+  constructor(clock: Clock, source: ConfigSource, selection: LayerSelection) {
     this.#source = source;
     this.selection = selection;
     this.layers = new Set(listLayers(selection).map(toLayerKey));
@@ -115,8 +115,8 @@ export class Topic {
     for (const subscription of this.subscriptions) subscription.listener?.onChange();
   }
 
-  #showLeases(note: (subscription: Subscription) => void): void {
-    this.view = { ...(this.view as View), lapsed: this.#leases.lapsed };
+  #showLeases(note: (subscription: ReaderSubscription) => void): void {
+    this.view = { ...(this.view as SelectionView), lapsed: this.#leases.lapsed };
     for (const subscription of this.subscriptions) {
       note(subscription);
       subscription.listener?.onChange();

@@ -1,6 +1,6 @@
 /** Notes whom a change concerns: the services whose events name it, and the readers that it leaves alone. */
 import { crc32c, utf8 } from '@muster/base';
-import type { Progress } from '../progress/progress.ts';
+import type { ChangeProgress } from '../progress/progress.ts';
 import type { Census, ReaderFacts } from '../readers/facts.ts';
 import { isConcerned } from '../readers/standing.ts';
 
@@ -10,10 +10,10 @@ const SELECTIONS_MAX = 4000;
 
 /** Adds the services of the readers whose value the change alters. A copy of a service in a lane does not count. */
 export function noteAffected(
-  progress: Progress,
+  progress: ChangeProgress,
   names: readonly string[],
   readers: readonly ReaderFacts[],
-): Progress {
+): ChangeProgress {
   const changed = new Set(names);
   const pairs = new Map(progress.affected?.map((pair) => [JSON.stringify(pair), pair]));
   for (const reader of readers) {
@@ -32,7 +32,7 @@ const hashSelection = ({ names, ns, lane }: ReaderFacts): string =>
   crc32c(utf8(JSON.stringify([names, ns, lane]))).toString(36);
 
 /** Notes the selections whose value stays the same, because the readers no longer tell that once the change has ended. */
-export function noteUnaltered(progress: Progress, readers: readonly ReaderFacts[]): Progress {
+export function noteUnaltered(progress: ChangeProgress, readers: readonly ReaderFacts[]): ChangeProgress {
   const unaltered = new Set(readers.filter(({ proposed }) => proposed === 'same').map(hashSelection));
   if (unaltered.size === 0 && !progress.unaltered) return progress;
 
@@ -41,7 +41,7 @@ export function noteUnaltered(progress: Progress, readers: readonly ReaderFacts[
 }
 
 /** Leaves out the readers that have confirmed a value which the change did not alter. Those that need attention stay. */
-export function omitUnaltered({ unaltered }: Progress, census: Census): Census {
+export function omitUnaltered({ unaltered }: ChangeProgress, census: Census): Census {
   if (!unaltered) return census;
 
   const hashes = new Set(unaltered);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { TrialVerdict } from '../harm/trial.ts';
 import { type PlanOptions, startProgress } from '../progress/plan.ts';
-import { isNamed, type Progress } from '../progress/progress.ts';
+import { type ChangeProgress, isNamed } from '../progress/progress.ts';
 import type { Census, ReaderFacts } from '../readers/facts.ts';
 import { decide, type Situation } from './decide.ts';
 import { omitCutOff } from './losses.ts';
@@ -26,7 +26,7 @@ const makeFleet = (service: string, count: number) =>
 
 /** A change whose readers the test moves by hand. */
 class Scene {
-  progress: Progress;
+  progress: ChangeProgress;
   readers: ReaderFacts[];
   gaps: Omit<Census, 'readers'> = { unknown: [], isReconnecting: false };
   verdicts = new Map<string, TrialVerdict>();
@@ -75,7 +75,7 @@ class Scene {
     this.readers = this.readers.map(({ proposed: _, trial: _trial, ...reader }) => ({ ...reader, current }));
   }
 
-  #runRound(): Progress | undefined {
+  #runRound(): ChangeProgress | undefined {
     const { progress } = this;
     const verdicts = new Map([
       ...progress.trial.map((group) => [toGroupKey(group), IDLE] as const),

@@ -1,7 +1,7 @@
 /** The life of a change: decides from its record and from its readers' answers what happens next. */
 
 import type { TrialVerdict } from '../harm/trial.ts';
-import { isNamed, isOpen, type Progress, type TrialGroup } from '../progress/progress.ts';
+import { type ChangeProgress, isNamed, isOpen, type TrialGroup } from '../progress/progress.ts';
 import type { Census, ReaderFacts } from '../readers/facts.ts';
 import { isConcerned } from '../readers/standing.ts';
 import { findBlindTrial, findHopelessDemand, findShortfall } from './evidence.ts';
@@ -12,7 +12,7 @@ import { type Cohort, hasAccepted, isEvaluated, listCandidates, toGroupKey } fro
 import { isOutOfTime, measureOvertimeMs, PATIENCE_MS, type Timing, type Waits } from './waits.ts';
 
 export type Situation = {
-  readonly progress: Progress;
+  readonly progress: ChangeProgress;
   readonly census: Census;
   readonly cohorts: ReadonlyMap<string, Cohort>;
   readonly waits: Waits;
@@ -21,7 +21,7 @@ export type Situation = {
   readonly verdicts: ReadonlyMap<string, TrialVerdict>;
 };
 
-export type Ending = {
+export type EndDecision = {
   readonly action: 'end';
   readonly state: 'promoted' | 'refused' | 'rolled-back';
   readonly reason?: string;
@@ -35,7 +35,7 @@ export type Decision =
   | { readonly action: 'step' }
   /** Drops the trial readers that have left and those whose hashes are in `passOver`, and chooses others for the groups in `refill`. */
   | { readonly action: 'mend'; readonly refill: readonly string[]; readonly passOver: readonly string[] }
-  | Ending
+  | EndDecision
   /** Marks the change as done. */
   | { readonly action: 'finish' };
 

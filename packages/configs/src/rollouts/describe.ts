@@ -6,14 +6,14 @@ import { countReaders, summarize, summarizeFinally } from '../readers/standing.t
 import type { Effects } from '../store/drafting/effects.ts';
 import { omitUndefined, showFields } from '../store/history.ts';
 import { type LayerId, toConfigLayer } from '../store/layer-id.ts';
-import type { Change, Proposal, Version } from '../store/records.ts';
+import type { ChangeRecord, LayerVersion, Proposal } from '../store/records.ts';
 import { omitUnaltered } from './affected.ts';
 import { describeWaits, UNWATCHED } from './reasons.ts';
 import { listWaits } from './waits.ts';
 
 export const NO_READERS: Summary = { readers: countReaders([]), attention: [] };
 
-export function describeChange(change: Change, summary: Summary): ConfigRollout {
+export function describeChange(change: ChangeRecord, summary: Summary): ConfigRollout {
   const { progress } = change;
   const { state, done = false, plan, step, trial, changedAtMs } = progress;
   const { reason, held, evidence, hidden, ignored } = progress;
@@ -46,7 +46,10 @@ export function describePlan(proposal: Proposal, effects: Effects): ConfigRollou
 }
 
 /** Describes a deletion that a full store could not record. */
-export function describeErasure(layer: LayerId & Pick<Version, 'version'>, wallMs: number): ConfigRollout {
+export function describeErasure(
+  layer: LayerId & Pick<LayerVersion, 'version'>,
+  wallMs: number,
+): ConfigRollout {
   const startedAt = new Date(wallMs).toISOString();
   const layers = [{ ...layer, deleted: true, purges: true } as const];
   return { ...describeProposal({ id: '', startedAt, layers }), state: 'promoted', done: true, ...NO_READERS };
@@ -54,7 +57,7 @@ export function describeErasure(layer: LayerId & Pick<Version, 'version'>, wallM
 
 /** Describes a write that has left the layers as they were. */
 export function describeUnchanged(
-  layers: readonly Version[],
+  layers: readonly LayerVersion[],
   summary: Summary,
   wallMs: number,
 ): ConfigRollout {
@@ -74,7 +77,7 @@ export function describeUnchanged(
 }
 
 /** Describes a change that has no stored outcome. Unless it has a reason for its end, its reason says what it waits for. */
-export function describeLive(change: Change, census: Census): ConfigRollout {
+export function describeLive(change: ChangeRecord, census: Census): ConfigRollout {
   const { progress, layers } = change;
   const altered = omitUnaltered(progress, census);
   if (progress.done) return describeChange(change, summarizeFinally(altered, layers));
@@ -102,7 +105,7 @@ function describeLayer({
   secret,
   fields,
   ...layer
-}: Version): ConfigChangedLayer {
+}: LayerVersion): ConfigChangedLayer {
   return {
     ...toConfigLayer(layer),
     ...omitUndefined({ before, restores, deleted, purged: purges, secret }),

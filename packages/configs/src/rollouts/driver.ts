@@ -2,12 +2,12 @@
 import { assertNever } from '@muster/base';
 import type { ConfigHiding } from '@muster/contract';
 import type { RankedInstance, ServiceTrial, TrialEvaluator, TrialVerdict } from '../harm/trial.ts';
-import { isNamed, isOpen, type Progress, type TrialGroup } from '../progress/progress.ts';
+import { type ChangeProgress, isNamed, isOpen, type TrialGroup } from '../progress/progress.ts';
 import type { Census, ReaderFacts } from '../readers/facts.ts';
 import type { Readers } from '../readers/readers.ts';
 import { hasLeft } from '../readers/standing.ts';
 import type { StoreParts } from '../store/parts.ts';
-import type { Change } from '../store/records.ts';
+import type { ChangeRecord } from '../store/records.ts';
 import { hasMoved } from '../store/table.ts';
 import { type Decision, decide, type Situation } from './decide.ts';
 import { findBlindOffer, preferSeen } from './evidence.ts';
@@ -26,9 +26,9 @@ export type RolloutHost = Pick<StoreParts, 'store' | 'table'> & {
   readonly readers: Pick<Readers, 'gather'>;
   readonly evaluator: TrialEvaluator;
   /** Lists the higher layers that keep an open change from these readers. */
-  readonly findHiding: (change: Change, readers: readonly ReaderFacts[]) => Promise<ConfigHiding[]>;
+  readonly findHiding: (change: ChangeRecord, readers: readonly ReaderFacts[]) => Promise<ConfigHiding[]>;
   /** Is told the outcome of each change that this server marks as done. */
-  readonly onDone?: (state: Progress['state']) => void;
+  readonly onDone?: (state: ChangeProgress['state']) => void;
 };
 
 export class Driver {
@@ -41,7 +41,7 @@ export class Driver {
   }
 
   /** Runs one round, and resolves with the pause before the next. */
-  async runRound(change: Change): Promise<number> {
+  async runRound(change: ChangeRecord): Promise<number> {
     const { id, layers } = change;
     const { table, readers } = this.#host;
     const ending = isOpen(change.progress) ? this.#setback?.ending : undefined;
@@ -63,7 +63,7 @@ export class Driver {
     return PAUSE_MS.most;
   }
 
-  async #store(change: Change, decision: Decision, next: Progress): Promise<void> {
+  async #store(change: ChangeRecord, decision: Decision, next: ChangeProgress): Promise<void> {
     const { writer, store } = this.#host;
     try {
       if (await writer.advance(change, next)) this.#noteTransition(change, next);
@@ -74,7 +74,7 @@ export class Driver {
     }
   }
 
-  async #assess(change: Change, census: Census): Promise<Situation> {
+  async #assess(change: ChangeRecord, census: Census): Promise<Situation> {
     const { progress } = change;
     const waits = listWaits(progress, census);
     const timing = advanceTiming(this.#timing, progress, waits, this.#host.store.clock.nowMs());
@@ -89,7 +89,7 @@ export class Driver {
   }
 
   /** Looks for higher layers whenever the value is about to go to more readers. */
-  async #noteHiding(change: Change, situation: Situation, decision: Decision): Promise<Situation> {
+  async #noteHiding(change: ChangeRecord, situation: Situation, decision: Decision): Promise<Situation> {
     const spreads =
       decision.action === 'step' || (decision.action === 'end' && decision.state === 'promoted');
     if (!spreads) return situation;
@@ -100,7 +100,7 @@ export class Driver {
     return { ...situation, progress: hidden.length > 0 ? { ...progress, hidden } : progress };
   }
 
-  async #plan(change: Change, situation: Situation, decision: Exclude<Decision, { action: 'wait' }>) {
+  async #plan(change: ChangeRecord, situation: Situation, decision: Exclude<Decision, { action: 'wait' }>) {
     const { layers } = change;
     const { cohorts } = situation;
     const getWallMs = () => this.#host.store.clock.wallMs();
@@ -129,7 +129,11 @@ export class Driver {
   }
 
   /** Has the callers observe a step before any reader is told of it, because its first calls are the evidence. */
-  async #announce({ id }: Change, cohorts: Situation['cohorts'], next: Progress): Promise<Progress> {
+  async #announce(
+    { id }: ChangeRecord,
+    cohorts: Situation['cohorts'],
+    next: ChangeProgress,
+  ): Promise<ChangeProgress> {
     await this.#evaluate(id, next, cohorts, { overtimeMs: -next.plan.every * 1000, isAnnouncement: true });
     return next;
   }
@@ -152,7 +156,7 @@ export class Driver {
 
   async #evaluate(
     rollout: string,
-    progress: Progress,
+    progress: ChangeProgress,
     cohorts: Situation['cohorts'],
     moment: Pick<ServiceTrial, 'overtimeMs' | 'isAnnouncement'>,
   ) {
@@ -171,7 +175,10 @@ export class Driver {
     return verdicts;
   }
 
-  #noteTransition({ id, layers, progress }: Change, { state, step, reason, done }: Progress): void {
+  #noteTransition(
+    { id, layers, progress }: ChangeRecord,
+    { state, step, reason, done }: ChangeProgress,
+  ): void {
     if (done) this.#host.onDone?.(state);
     if (state === progress.state && step === progress.step) return;
 
@@ -188,7 +195,7 @@ function toOrders(cohorts: Situation['cohorts'], rankings: Rankings): Map<string
 
 /** Returns what the evaluator needs to know about a cohort, unless it has nothing to evaluate there. */
 function describeTrial(
-  progress: Progress,
+  progress: ChangeProgress,
   cohort: Cohort | undefined,
 ): Pick<ServiceTrial, 'ns' | 'service' | 'instances' | 'taking'> | undefined {
   if (!cohort || !isEvaluated(cohort.name)) return undefined;

@@ -1,14 +1,14 @@
 /** Offers the value of a dry run to the running readers. The server that has the request gathers their answers, and nobody takes the value. */
 import { sleep } from '@muster/base';
 import type { ConfigRollout } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import { DRY_RUN_PROGRESS } from '../progress/progress.ts';
 import type { Census, ReaderFacts } from '../readers/facts.ts';
 import type { Readers } from '../readers/readers.ts';
 import { hasLeft, summarize } from '../readers/standing.ts';
 import type { StoreParts } from '../store/parts.ts';
 import type { Proposal } from '../store/records.ts';
-import type { Draft } from '../store/writer.ts';
+import type { ChangeDraft } from '../store/writer.ts';
 import { decide, type Situation } from './decide.ts';
 import { listIgnored } from './ignored.ts';
 import { choosePauseMs } from './pauses.ts';
@@ -33,7 +33,7 @@ export class DryRuns {
   }
 
   /** Writes nothing if there is no reader. Otherwise the store has the texts until the readers have answered, or the signal fires. */
-  async ask(draft: Draft, call: CallOptions, signal: AbortSignal | undefined): Promise<Answers> {
+  async ask(draft: ChangeDraft, call: EtcdCallOptions, signal: AbortSignal | undefined): Promise<Answers> {
     const { writer } = this.#parts;
     const census = await this.#gather(draft.proposal, call);
     const isUnread = census.readers.every(hasLeft) && listWaits(DRY_RUN_PROGRESS, census).gaps.length === 0;
@@ -49,7 +49,7 @@ export class DryRuns {
 
   async #awaitAnswers(
     proposal: Proposal,
-    call: CallOptions,
+    call: EtcdCallOptions,
     signal: AbortSignal | undefined,
   ): Promise<Situation> {
     const { clock } = this.#parts.store;
@@ -65,7 +65,7 @@ export class DryRuns {
     }
   }
 
-  #gather({ id, layers }: Proposal, { caller }: CallOptions): Promise<Census> {
+  #gather({ id, layers }: Proposal, { caller }: EtcdCallOptions): Promise<Census> {
     const revision = this.#parts.table.records.markerRevision;
     return this.#readers.gather({ layers, rollout: id, revision }, caller);
   }

@@ -4,7 +4,7 @@
  */
 import { waitAtMost } from '@muster/base';
 import { type ConfigRollout, ifModRevision, KvError, NO_SPACE_REMEDY } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import { endProgress } from '../progress/plan.ts';
 import type { Census } from '../readers/facts.ts';
 import type { Readers } from '../readers/readers.ts';
@@ -13,7 +13,14 @@ import type { CommandHost, DeleteOptions } from '../store/drafting/commands.ts';
 import { describeLayer, isDefaultLayer, type LayerId, toLayerKey } from '../store/layer-id.ts';
 import { pack, toPlainKey, type Unit } from '../store/own-store.ts';
 import type { StoreParts } from '../store/parts.ts';
-import { type Head, MARKER_KEY, remove, toHistorySpan, toLiveKey, type Version } from '../store/records.ts';
+import {
+  type LayerHead,
+  type LayerVersion,
+  MARKER_KEY,
+  remove,
+  toHistorySpan,
+  toLiveKey,
+} from '../store/records.ts';
 import { decodeHistory, removeVersion } from '../store/settle.ts';
 import { describeErasure } from './describe.ts';
 
@@ -32,7 +39,7 @@ export class Erasure {
   }
 
   /** Rejects with NO_SPACE if the layer has to stay. With `purge` its earlier versions go even then. It checks no permissions. */
-  async erase(id: LayerId, { purge, note }: DeleteOptions, call: CallOptions): Promise<ConfigRollout> {
+  async erase(id: LayerId, { purge, note }: DeleteOptions, call: EtcdCallOptions): Promise<ConfigRollout> {
     const { store, table } = this.#parts;
     await table.sync();
     const census = await this.#readers.gather({ layers: [id], revision: table.records.markerRevision });
@@ -78,7 +85,7 @@ export class Erasure {
   }
 
   /** The version that was promoted last stays, also if it is a deletion. */
-  async #planEarlierVersions(head: Head): Promise<Unit[]> {
+  async #planEarlierVersions(head: LayerHead): Promise<Unit[]> {
     const { store, table } = this.#parts;
     const kept = [head.current?.version, table.getPromoted(head)?.version];
     const { kvs } = await store.range(toHistorySpan(head));
@@ -86,7 +93,7 @@ export class Erasure {
     return earlier.map((version) => ({ ops: removeVersion(version, head) }));
   }
 
-  async #removeLayer(head: Head, current: Version, markerRevision: number): Promise<void> {
+  async #removeLayer(head: LayerHead, current: LayerVersion, markerRevision: number): Promise<void> {
     const { store, table } = this.#parts;
     const copy = isDefaultLayer(head) ? [remove({ key: toPlainKey(head.name) })] : [];
     const ops = [

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { ServiceTrial, TrialEvaluator, TrialVerdict } from '../harm/trial.ts';
 import { type PlanOptions, startProgress } from '../progress/plan.ts';
-import { isNamed, isOpen, type Progress } from '../progress/progress.ts';
+import { type ChangeProgress, isNamed, isOpen } from '../progress/progress.ts';
 import type { ReaderFacts } from '../readers/facts.ts';
 import { summarize } from '../readers/standing.ts';
-import type { Change } from '../store/records.ts';
+import type { ChangeRecord } from '../store/records.ts';
 import { describeChange } from './describe.ts';
 import { Driver, type RolloutHost } from './driver.ts';
 
@@ -30,7 +30,7 @@ function makeFleet(service: string, count: number, facts: Partial<ReaderFacts> =
 
 /** Readers that take what they are given at once. */
 class Scene {
-  change: Change;
+  change: ChangeRecord;
   readers: ReaderFacts[];
   nowMs = 0;
   /** The instances to which callers report calls. */
@@ -69,7 +69,7 @@ class Scene {
       store: { clock, session: { context: { log: { info() {} } } } },
       table: { records: {}, getChange: () => this.change },
       readers: { gather: async () => this.#takeCensus() },
-      writer: { advance: async (_: Change, progress: Progress) => this.#advance(progress) },
+      writer: { advance: async (_: ChangeRecord, progress: ChangeProgress) => this.#advance(progress) },
     } as unknown as RolloutHost);
   }
 
@@ -94,7 +94,7 @@ class Scene {
     return { readers, unknown: [], isReconnecting: false };
   }
 
-  #advance(progress: Progress): boolean {
+  #advance(progress: ChangeProgress): boolean {
     this.change = { ...this.change, progress };
     const ids = this.readers.map(({ id }) => id).filter((id) => isNamed(progress, id));
     if (progress.state === 'trial') this.trials.push(ids.join());

@@ -1,8 +1,8 @@
 /** The calls on which a change rests, and the decisions that end it for want of them. */
 import type { RankedInstance } from '../harm/trial.ts';
-import type { Progress, TrialGroup } from '../progress/progress.ts';
+import type { ChangeProgress, TrialGroup } from '../progress/progress.ts';
 import type { ReaderFacts } from '../readers/facts.ts';
-import type { Decision, Ending, Situation } from './decide.ts';
+import type { Decision, EndDecision, Situation } from './decide.ts';
 import * as reasons from './reasons.ts';
 import { type Cohort, isEvaluated, listCandidates, toGroupKey } from './trial.ts';
 import { measureOvertimeMs } from './waits.ts';
@@ -11,7 +11,7 @@ import { measureOvertimeMs } from './waits.ts';
 const EXTENSION_MIN_MS = 10_000;
 
 /** Ends a change to which nothing has objected, because it lacks evidence. */
-export function hold({ state }: Progress, reason: string): Ending {
+export function hold({ state }: ChangeProgress, reason: string): EndDecision {
   return { action: 'end', state: state === 'offered' ? 'refused' : 'rolled-back', reason, isHeld: true };
 }
 
@@ -46,13 +46,13 @@ export function preferSeen(cohort: Cohort, ranking: readonly RankedInstance[]): 
 }
 
 /** An author who demands 0 calls accepts a trial that sees none. */
-const acceptsBlindTrial = ({ plan }: Progress): boolean => plan.minCalls === 0;
+const acceptsBlindTrial = ({ plan }: ChangeProgress): boolean => plan.minCalls === 0;
 
 /** Ends an offer if some service could only try it on instances whose answers no source sees. `rankings` has each cohort's candidates. */
 export function findBlindOffer(
   { progress, cohorts }: Situation,
   rankings: ReadonlyMap<string, readonly RankedInstance[]>,
-): Ending | undefined {
+): EndDecision | undefined {
   if (progress.state !== 'offered' || acceptsBlindTrial(progress)) return undefined;
 
   const blind = [...cohorts].filter(([key, cohort]) => {
@@ -67,7 +67,7 @@ export function findBlindOffer(
 }
 
 /** Ends a trial that has seen no call in a service, although that service gets requests. */
-export function findBlindTrial(situation: Situation): Ending | undefined {
+export function findBlindTrial(situation: Situation): EndDecision | undefined {
   const { progress, cohorts, verdicts } = situation;
   if (acceptsBlindTrial(progress)) return undefined;
 
@@ -79,7 +79,7 @@ export function findBlindTrial(situation: Situation): Ending | undefined {
 }
 
 /** Ends an offer that demands calls, if no instance could get any. */
-export function findHopelessDemand({ progress, cohorts }: Situation): Ending | undefined {
+export function findHopelessDemand({ progress, cohorts }: Situation): EndDecision | undefined {
   const { minCalls = 0 } = progress.plan;
   const canCount = (cohort: Cohort): boolean => isEvaluated(cohort.name) && listCandidates(cohort).length > 0;
   if (minCalls === 0 || [...cohorts.values()].some(canCount)) return undefined;

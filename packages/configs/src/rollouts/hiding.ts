@@ -1,27 +1,27 @@
 /** Finds the higher layers that keep the fields of a change from running readers. It checks no permissions. */
 import { type ConfigHiding, unless } from '@muster/contract';
 import { readHistory } from '../store/history.ts';
-import { type LayerId, listLayers, type Selection, toLayerId, toLayerKey } from '../store/layer-id.ts';
+import { type LayerId, type LayerSelection, listLayers, toLayerId, toLayerKey } from '../store/layer-id.ts';
 import type { StoreParts } from '../store/parts.ts';
-import { ifExists, isPromoted, type Version } from '../store/records.ts';
+import { ifExists, isPromoted, type LayerVersion } from '../store/records.ts';
 import { hasDocuments } from '../values/index.ts';
 
 /** A change names at most this many layers, each with this many fields. */
 const NAMED_MAX = { layers: 20, fields: 10 };
 
 type Parts = Pick<StoreParts, 'store' | 'table' | 'texts' | 'worker'>;
-type Reader = Selection & { readonly id: string };
+type Reader = LayerSelection & { readonly id: string };
 
 /** One layer of a change, with the version from which it is meant to differ. */
-type Edit = { readonly before: Version | undefined; readonly after: Version };
+type Edit = { readonly before: LayerVersion | undefined; readonly after: LayerVersion };
 
 /** A changed field for which a higher layer has a value of its own. */
-type HiddenField = { readonly path: string; readonly by: Version; readonly isSecret: boolean };
+type HiddenField = { readonly path: string; readonly by: LayerVersion; readonly isSecret: boolean };
 
 /** Lists the layers that hide an open change. With `isUrgent`, a change that alters no value stands for the last one that did. */
 export async function findHiding(
   parts: Parts,
-  layers: readonly Version[],
+  layers: readonly LayerVersion[],
   readers: readonly Reader[],
   { isUrgent }: { readonly isUrgent: boolean },
 ): Promise<ConfigHiding[]> {
@@ -35,7 +35,7 @@ export async function findHiding(
 /** Lists the layers that hide the last change which gave these layers the values that they are written with again. */
 export async function findHidingOfRepetition(
   parts: Parts,
-  layers: readonly Version[],
+  layers: readonly LayerVersion[],
   readers: readonly Reader[],
 ): Promise<ConfigHiding[]> {
   const followed = new Set(readers.flatMap(listLayers).map(toLayerKey));
@@ -52,7 +52,7 @@ export async function findHidingOfRepetition(
   );
 }
 
-async function findLastEdit({ store, table }: Parts, layer: Version): Promise<Edit[]> {
+async function findLastEdit({ store, table }: Parts, layer: LayerVersion): Promise<Edit[]> {
   const promoted = (await readHistory(store, table, layer)).filter(isPromoted);
   const at = promoted.findLastIndex(({ hash }) => hash !== layer.hash);
   const after = promoted[at + 1];
@@ -106,7 +106,7 @@ async function listHiddenFields(
     // Documents follow each other, and only the program knows which of them count.
     if ((await texts.loadStack([edit.after, ...uppers])).some(hasDocuments)) continue;
 
-    const loadUpper = async (upper: Version) => ({
+    const loadUpper = async (upper: LayerVersion) => ({
       before: await texts.loadJson((edits.get(toLayerKey(upper)) ?? { before: upper }).before),
       after: await texts.loadJson(upper),
     });
@@ -120,7 +120,7 @@ async function listHiddenFields(
       above,
     );
     for (const { path, layer, isEqual } of overrides) {
-      const by = uppers[layer] as Version;
+      const by = uppers[layer] as LayerVersion;
       // An author could otherwise test guesses at the values of a secret.
       if (!isEqual || by.secret) hidden.push({ path, by, isSecret: Boolean(by.secret ?? edit.after.secret) });
     }

@@ -1,14 +1,14 @@
 /** Finds the new fields of a change that no reader has kept, which are often mistyped names. */
 import { DEFAULT_NAMESPACE } from '@muster/contract';
 import type { ReaderFacts } from '../readers/facts.ts';
-import type { Version } from '../store/records.ts';
+import type { LayerVersion } from '../store/records.ts';
 
-export type Layer = Pick<Version, 'name' | 'ns' | 'lane' | 'fields'>;
+export type LayerFields = Pick<LayerVersion, 'name' | 'ns' | 'lane' | 'fields'>;
 
 const IGNORED_MAX = 20;
 
 /** `readers` have accepted the change. A reader without a schema keeps every field. */
-export function listIgnored(layers: readonly Layer[], readers: readonly ReaderFacts[]): string[] {
+export function listIgnored(layers: readonly LayerFields[], readers: readonly ReaderFacts[]): string[] {
   const ignored = new Set<string>();
   for (const layer of layers) {
     if (!layer.fields?.added.length) continue;
@@ -18,7 +18,7 @@ export function listIgnored(layers: readonly Layer[], readers: readonly ReaderFa
   return [...ignored].slice(0, IGNORED_MAX);
 }
 
-function listIgnoredOfLayer(layer: Layer, all: readonly ReaderFacts[]): string[] {
+function listIgnoredOfLayer(layer: LayerFields, all: readonly ReaderFacts[]): string[] {
   const readers = all.filter((reader) => reads(reader, layer));
   const dropped = readers[0]?.ignored ?? [];
 
@@ -31,7 +31,7 @@ function listIgnoredOfLayer(layer: Layer, all: readonly ReaderFacts[]): string[]
   );
 }
 
-function reads(reader: ReaderFacts, { name, ns, lane }: Layer): boolean {
+function reads(reader: ReaderFacts, { name, ns, lane }: LayerFields): boolean {
   if (!reader.names.includes(name)) return false;
   if (lane !== undefined) return reader.ns === ns && reader.lane === lane;
   return ns === DEFAULT_NAMESPACE || reader.ns === ns;

@@ -3,17 +3,17 @@
  * has seen it happen. A reader that is lost by a fault of the registry is missing, and is replaced like one that has left.
  */
 
-import { isNamed, type Progress } from '../progress/progress.ts';
+import { type ChangeProgress, isNamed } from '../progress/progress.ts';
 import { isRejection } from '../readers/duty.ts';
 import type { Census, ReaderFacts } from '../readers/facts.ts';
 import { hasLeft } from '../readers/standing.ts';
 import * as reasons from './reasons.ts';
 import { isOutOfTime, measureSilenceMs, PATIENCE_MS, type Timing, type Waits } from './waits.ts';
 
-type Facts = { readonly progress: Progress; readonly waits: Waits; readonly timing: Timing };
+type Facts = { readonly progress: ChangeProgress; readonly waits: Waits; readonly timing: Timing };
 
 /** Leaves out the trial readers that the registry has cut off, which are then missing until they say something. */
-export function omitCutOff(progress: Progress, census: Census): Census {
+export function omitCutOff(progress: ChangeProgress, census: Census): Census {
   if (progress.state !== 'trial') return census;
 
   const hasSpoken = (reader: ReaderFacts): boolean =>

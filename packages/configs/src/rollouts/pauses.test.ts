@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Progress } from '../progress/progress.ts';
+import type { ChangeProgress } from '../progress/progress.ts';
 import type { ReaderFacts } from '../readers/facts.ts';
 import { choosePauseMs } from './pauses.ts';
 import { advanceTiming, listWaits, type Timing } from './waits.ts';
 
-const PROMOTED: Progress = {
+const PROMOTED: ChangeProgress = {
   state: 'promoted',
   plan: { steps: [], every: 0 },
   changedAtMs: 0,

@@ -1,10 +1,10 @@
 /** The words in which a change says what it waits for, and why it has ended. */
 import { abridged, printable } from '@muster/base';
 import { DEFAULT_NAMESPACE } from '@muster/contract';
-import type { Progress, TrialGroup } from '../progress/progress.ts';
+import type { ChangeProgress, TrialGroup } from '../progress/progress.ts';
 import type { ReaderFacts } from '../readers/facts.ts';
 import type { GroupName } from './trial.ts';
-import type { Wait, Waits } from './waits.ts';
+import type { ReaderWait, Waits } from './waits.ts';
 
 const NAMED_MAX = 3;
 const QUOTE_CHARS_MAX = 500;
@@ -82,7 +82,7 @@ export const describeShortfall = (calls: number, minCalls: number): string =>
   `the trial got ${calls} of the ${count(minCalls, 'call')} that the change demands; give it more time with --every, or more instances with --steps`;
 
 /** Says what the end of a change rests on, so that it completes "It was". */
-export function describeEvidence({ plan, trial }: Progress): string {
+export function describeEvidence({ plan, trial }: ChangeProgress): string {
   if (plan.steps.length === 0) return 'not tried, because the trial was skipped';
   if (trial.length === 0) return 'not tried, because no running reader took another value';
 
@@ -118,8 +118,8 @@ export const UNWATCHED =
   'waiting for a server that can watch the trial and store its result, while all readers use the promoted value: see `musterd ctl endpoint health`';
 
 /** Says what a change that is not done waits for. */
-export function describeWaits({ state, step, plan }: Progress, waits: Waits): string | undefined {
-  const listReaders = (kind: Wait['kind']) =>
+export function describeWaits({ state, step, plan }: ChangeProgress, waits: Waits): string | undefined {
+  const listReaders = (kind: ReaderWait['kind']) =>
     waits.readers.filter((wait) => wait.kind === kind).map(({ reader }) => reader);
   const busy = listReaders('busy');
   const slow = listReaders('slow');

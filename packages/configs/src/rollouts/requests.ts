@@ -1,17 +1,17 @@
 /** Answers clients about changes, with their permissions. */
 import { type ConfigHiding, type ConfigRollout, type ConfigRolloutPatch, KvError } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import { hasLeft, summarizeFinally } from '../readers/standing.ts';
-import type { CommandHost, WriteOptions, Written } from '../store/drafting/commands.ts';
+import type { CommandHost, WriteOptions, WriteOutcome } from '../store/drafting/commands.ts';
 import { describeLayer, type LayerId } from '../store/layer-id.ts';
 import type { StoreParts } from '../store/parts.ts';
-import type { Change } from '../store/records.ts';
+import type { ChangeRecord } from '../store/records.ts';
 import { findCandidate } from '../store/table.ts';
 import { describePlan, describeUnchanged, NO_READERS } from './describe.ts';
 import type { DryRuns } from './dry-runs.ts';
 import { findHidingOfRepetition } from './hiding.ts';
 import { describeEndByHand } from './reasons.ts';
-import type { Patience, Rollouts } from './rollouts.ts';
+import type { ConfigRollouts, Patience } from './rollouts.ts';
 
 export type WaitOptions = {
   /** The answer comes when the change is `offered`, when its offer is `decided` or when it is `done`. Default: `decided`, for 30 s. */
@@ -29,11 +29,16 @@ const DEFAULT_WAIT: NonNullable<WaitOptions['wait']> = { until: 'decided', ms: 3
 
 export class RolloutRequests {
   readonly #parts: StoreParts;
-  readonly #rollouts: Rollouts;
+  readonly #rollouts: ConfigRollouts;
   readonly #dryRuns: DryRuns;
   readonly #identify: CommandHost['identify'];
 
-  constructor(parts: StoreParts, rollouts: Rollouts, dryRuns: DryRuns, identify: CommandHost['identify']) {
+  constructor(
+    parts: StoreParts,
+    rollouts: ConfigRollouts,
+    dryRuns: DryRuns,
+    identify: CommandHost['identify'],
+  ) {
     this.#parts = parts;
     this.#rollouts = rollouts;
     this.#dryRuns = dryRuns;
@@ -42,9 +47,9 @@ export class RolloutRequests {
 
   /** Waits for what a write has begun, and describes it. */
   async conclude(
-    written: Written,
+    written: WriteOutcome,
     options: WriteOptions & WaitOptions,
-    call: CallOptions,
+    call: EtcdCallOptions,
   ): Promise<ConfigRollout> {
     if (written.kind === 'planned') return this.#concludeDryRun(written, options, call);
     if (written.kind === 'offered') return this.#follow(written.change, options);
@@ -72,16 +77,16 @@ export class RolloutRequests {
 
   /** With `force` no answer would matter, so nobody is asked. */
   async #concludeDryRun(
-    { draft, effects }: Extract<Written, { kind: 'planned' }>,
+    { draft, effects }: Extract<WriteOutcome, { kind: 'planned' }>,
     { force, wait }: WriteOptions & WaitOptions,
-    call: CallOptions,
+    call: EtcdCallOptions,
   ): Promise<ConfigRollout> {
     const plan = describePlan(draft.proposal, effects);
     return force ? plan : { ...plan, ...(await this.#dryRuns.ask(draft, call, wait?.signal)) };
   }
 
   /** Names the hidden fields only for the higher layers that the client may read. */
-  async concealFields(rollout: ConfigRollout, call: CallOptions): Promise<ConfigRollout> {
+  async concealFields(rollout: ConfigRollout, call: EtcdCallOptions): Promise<ConfigRollout> {
     if (!rollout.hidden) return rollout;
 
     const readable = await this.#parts.access.filterReadable(rollout.hidden, call);
@@ -90,7 +95,7 @@ export class RolloutRequests {
   }
 
   /** See `Configs.getRollout`. */
-  async get(layer: LayerId, { id, wait }: RolloutQuery, call: CallOptions): Promise<ConfigRollout> {
+  async get(layer: LayerId, { id, wait }: RolloutQuery, call: EtcdCallOptions): Promise<ConfigRollout> {
     const { access } = this.#parts;
     await access.checkHistory(layer, call);
     const change = await this.#find(layer, id);
@@ -116,14 +121,14 @@ export class RolloutRequests {
     layer: LayerId,
     patch: ConfigRolloutPatch & Pick<RolloutQuery, 'id'>,
     options: WaitOptions,
-    call: CallOptions,
+    call: EtcdCallOptions,
   ): Promise<ConfigRollout> {
     await this.#parts.access.checkPublish([layer], call);
     return this.#end(await this.#find(layer, patch.id), patch, options, call);
   }
 
   /** Ends the open change of a layer. Resolves with `undefined` if there is none. */
-  async rollBackOpen(layer: LayerId, options: WriteOptions & WaitOptions, call: CallOptions) {
+  async rollBackOpen(layer: LayerId, options: WriteOptions & WaitOptions, call: EtcdCallOptions) {
     const { access, table } = this.#parts;
     await access.checkPublish([layer], call);
     await table.sync();
@@ -141,10 +146,10 @@ export class RolloutRequests {
   }
 
   async #end(
-    change: Change,
+    change: ChangeRecord,
     { state, reason }: { readonly state: ConfigRolloutPatch['state']; readonly reason?: string | undefined },
     options: WaitOptions,
-    call: CallOptions,
+    call: EtcdCallOptions,
   ): Promise<ConfigRollout> {
     const { access, store } = this.#parts;
     await access.checkPublish(change.layers, call);
@@ -156,7 +161,7 @@ export class RolloutRequests {
     return this.#follow(ended, options);
   }
 
-  async #follow(first: Change, { wait = DEFAULT_WAIT }: WaitOptions): Promise<ConfigRollout> {
+  async #follow(first: ChangeRecord, { wait = DEFAULT_WAIT }: WaitOptions): Promise<ConfigRollout> {
     const change = wait.until === 'offered' ? first : await this.#rollouts.wait(first, wait.until, wait);
     const rollout = await this.#rollouts.describe(change);
     await this.#awaitCopies(rollout);
@@ -168,7 +173,7 @@ export class RolloutRequests {
     if (state === 'promoted') await this.#parts.writer.settle();
   }
 
-  async #find(layer: LayerId, id: string | undefined): Promise<Change> {
+  async #find(layer: LayerId, id: string | undefined): Promise<ChangeRecord> {
     const { table } = this.#parts;
     await table.sync();
 
@@ -183,7 +188,11 @@ export class RolloutRequests {
 const omitFields = ({ fields: _, ...hiding }: ConfigHiding): ConfigHiding => hiding;
 
 /** One `apply` can change configurations that the client may not read. */
-function hideOtherLayers(rollout: ConfigRollout, change: Change, readable: Change['layers']): ConfigRollout {
+function hideOtherLayers(
+  rollout: ConfigRollout,
+  change: ChangeRecord,
+  readable: ChangeRecord['layers'],
+): ConfigRollout {
   if (readable.length === change.layers.length) return rollout;
 
   const isReadable = (layer: LayerId) => findCandidate({ layers: readable }, layer) !== undefined;

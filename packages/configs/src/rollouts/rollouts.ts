@@ -3,9 +3,9 @@ import type { ClientId } from '@muster/admission';
 import { onAbort, sleep, waitAtMost } from '@muster/base';
 import { type ConfigRollout, KvError } from '@muster/contract';
 import { endProgress } from '../progress/plan.ts';
-import { isOpen, type Progress } from '../progress/progress.ts';
+import { type ChangeProgress, isOpen } from '../progress/progress.ts';
 import type { LayerId } from '../store/layer-id.ts';
-import type { Change } from '../store/records.ts';
+import type { ChangeRecord } from '../store/records.ts';
 import { hasMoved } from '../store/table.ts';
 import { describeChange, describeLive } from './describe.ts';
 import { Driver, type RolloutHost } from './driver.ts';
@@ -22,15 +22,15 @@ const END_ATTEMPTS = 5;
 export type Patience = { readonly ms: number; readonly signal?: AbortSignal | undefined };
 
 /** A task that waits for a record to differ from the one that it has seen. */
-type Sleeper = { readonly seen: Change; readonly wake: () => void };
+type Sleeper = { readonly seen: ChangeRecord; readonly wake: () => void };
 
-export class Rollouts {
+export class ConfigRollouts {
   readonly #host: RolloutHost;
   readonly #sleepers = new Set<Sleeper>();
   /** The ids of the changes that have a task on this server. */
   readonly #followed = new Set<string>();
   /** The descriptions that are being made. Requests share them, so that their number does not load the other servers. */
-  readonly #describing = new WeakMap<Change, Promise<ConfigRollout>>();
+  readonly #describing = new WeakMap<ChangeRecord, Promise<ConfigRollout>>();
 
   constructor(host: RolloutHost) {
     this.#host = host;
@@ -47,10 +47,15 @@ export class Rollouts {
   }
 
   /** Waits until the offer of a change is decided, or until the change is done. Resolves with its latest record. */
-  async wait(first: Change, until: 'decided' | 'done', { ms, signal }: Patience): Promise<Change> {
+  async wait(
+    first: ChangeRecord,
+    until: 'decided' | 'done',
+    { ms, signal }: Patience,
+  ): Promise<ChangeRecord> {
     const { clock } = this.#host.store;
     const endMs = clock.nowMs() + ms;
-    const isReached = ({ state, done }: Progress) => done || (until === 'decided' && state !== 'offered');
+    const isReached = ({ state, done }: ChangeProgress) =>
+      done || (until === 'decided' && state !== 'offered');
 
     let change = this.#reread(first);
     while (!isReached(change.progress) && clock.nowMs() < endMs && !signal?.aborted) {
@@ -61,7 +66,7 @@ export class Rollouts {
   }
 
   /** Describes a change with its readers' present answers, or with their last ones if it is done. */
-  async describe(change: Change): Promise<ConfigRollout> {
+  async describe(change: ChangeRecord): Promise<ConfigRollout> {
     const { outcome } = change.progress;
     if (outcome) return describeChange(change, outcome);
 
@@ -71,7 +76,7 @@ export class Rollouts {
   }
 
   /** Describes a change once its description is no longer one that the client `knows`, or when the time is up. */
-  async poll(first: Change, knows: (rollout: ConfigRollout) => boolean, { ms, signal }: Patience) {
+  async poll(first: ChangeRecord, knows: (rollout: ConfigRollout) => boolean, { ms, signal }: Patience) {
     const { clock } = this.#host.store;
     const endMs = clock.nowMs() + ms;
 
@@ -107,7 +112,7 @@ export class Rollouts {
   }
 
   /** Ends a change by hand, and resolves with its record. Rejects with CONFLICT if it has ended otherwise. */
-  async end(first: Change, state: 'promoted' | 'rolled-back', reason: string): Promise<Change> {
+  async end(first: ChangeRecord, state: 'promoted' | 'rolled-back', reason: string): Promise<ChangeRecord> {
     for (let attempt = 0; attempt < END_ATTEMPTS; attempt++) {
       const change = this.#reread(first);
       if (change.progress.state === state) return change;
@@ -143,7 +148,7 @@ export class Rollouts {
     this.#followed.delete(id);
   }
 
-  async #runRound(driver: Driver, change: Change): Promise<number> {
+  async #runRound(driver: Driver, change: ChangeRecord): Promise<number> {
     const { table, store } = this.#host;
     try {
       // With many changes under way, each gets fewer rounds.
@@ -154,14 +159,14 @@ export class Rollouts {
     }
   }
 
-  async #describeLive(change: Change): Promise<ConfigRollout> {
+  async #describeLive(change: ChangeRecord): Promise<ConfigRollout> {
     const { id, layers, modRevision } = change;
     const census = await this.#host.readers.gather({ layers, rollout: id, revision: modRevision });
     return describeLive(change, census);
   }
 
   /** Throws CONFLICT if the record is gone, although the change was not done. */
-  #reread(change: Change): Change {
+  #reread(change: ChangeRecord): ChangeRecord {
     const latest = this.#host.table.getChange(change.id);
     if (latest || change.progress.done) return latest ?? change;
 
@@ -171,7 +176,7 @@ export class Rollouts {
   }
 
   /** Resolves when the record is no longer the one that was seen, after `ms`, or when the signal fires. */
-  async #sleep(seen: Change, ms: number, signal?: AbortSignal): Promise<void> {
+  async #sleep(seen: ChangeRecord, ms: number, signal?: AbortSignal): Promise<void> {
     if (hasMoved(this.#host.table, seen)) return;
 
     const woken = Promise.withResolvers<void>();
@@ -190,7 +195,7 @@ export class Rollouts {
 }
 
 /** The readers of a value that stays are treated like those of one that has just been promoted. */
-const PROMOTED: Progress = {
+const PROMOTED: ChangeProgress = {
   state: 'promoted',
   plan: { steps: [], every: 0 },
   changedAtMs: 0,

@@ -1,6 +1,6 @@
 /** What the elected server does about a decision that the store has not taken. */
 import { KvError, NO_SPACE_REMEDY } from '@muster/contract';
-import type { Decision, Ending } from './decide.ts';
+import type { Decision, EndDecision } from './decide.ts';
 import { PATIENCE_MS } from './waits.ts';
 
 /** The writes of one change that have failed since the last one that succeeded. */
@@ -8,10 +8,10 @@ export type Setback = {
   /** When the alarm NOSPACE first refused one. */
   readonly fullSinceMs: number | undefined;
   /** The decision against the change that has yet to be stored. It stands, whatever the readers say later. */
-  readonly ending: Ending | undefined;
+  readonly ending: EndDecision | undefined;
 };
 
-const OUT_OF_ROOM: Ending = { action: 'end', state: 'rolled-back', reason: NO_SPACE_REMEDY };
+const OUT_OF_ROOM: EndDecision = { action: 'end', state: 'rolled-back', reason: NO_SPACE_REMEDY };
 
 /** A change gives up during an alarm that lasts, so that whoever waits for it hears why. A leader soon disarms one that history has caused. */
 export function noteSetback(

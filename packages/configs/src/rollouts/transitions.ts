@@ -1,21 +1,26 @@
 /** Computes the progress that a change has after each decision. */
 
 import { endProgress } from '../progress/plan.ts';
-import type { Progress } from '../progress/progress.ts';
+import type { ChangeProgress } from '../progress/progress.ts';
 import { hasLeft, isConcerned, summarize, summarizeFinally } from '../readers/standing.ts';
 import { omitUndefined } from '../store/history.ts';
 import { noteAffected, noteUnaltered, omitUnaltered } from './affected.ts';
-import type { Ending, Situation } from './decide.ts';
+import type { EndDecision, Situation } from './decide.ts';
 import { addUpSteps } from './evidence.ts';
-import { type Layer, listIgnored } from './ignored.ts';
+import { type LayerFields, listIgnored } from './ignored.ts';
 import { describeEvidence } from './reasons.ts';
 import { chooseTrial, hasAccepted, toGroupKey } from './trial.ts';
 
-type Layers = readonly Layer[];
+type Layers = readonly LayerFields[];
 /** The instances from which each group takes its trial, the best first. */
 type Rankings = ReadonlyMap<string, readonly string[]>;
 
-export function planStep(situation: Situation, layers: Layers, rankings: Rankings, wallMs: number): Progress {
+export function planStep(
+  situation: Situation,
+  layers: Layers,
+  rankings: Rankings,
+  wallMs: number,
+): ChangeProgress {
   const { progress, cohorts } = situation;
   const step = progress.step + 1;
   const earlier = new Map(addUpSteps(situation).map((group) => [toGroupKey(group), group]));
@@ -28,7 +33,11 @@ export function planStep(situation: Situation, layers: Layers, rankings: Ranking
 }
 
 /** A group that has lost all its trial readers stays in the record, so that one that returns is tried. */
-export function planMending(situation: Situation, rankings: Rankings, passOver: readonly string[]): Progress {
+export function planMending(
+  situation: Situation,
+  rankings: Rankings,
+  passOver: readonly string[],
+): ChangeProgress {
   const progress = takeOffTrial(situation.progress, passOver);
   const chosen = chooseTrial(progress, situation.cohorts, progress.step, rankings);
   const groups = new Map(chosen.map((group) => [toGroupKey(group), group]));
@@ -41,7 +50,7 @@ export function planMending(situation: Situation, rankings: Rankings, passOver: 
   return { ...progress, trial: [...groups.values()] };
 }
 
-function takeOffTrial(progress: Progress, hashes: readonly string[]): Progress {
+function takeOffTrial(progress: ChangeProgress, hashes: readonly string[]): ChangeProgress {
   if (hashes.length === 0) return progress;
 
   const passedOver = new Set([...(progress.passedOver ?? []), ...hashes]);
@@ -53,7 +62,12 @@ function takeOffTrial(progress: Progress, hashes: readonly string[]): Progress {
 }
 
 /** A change is done at once if no reader has to follow it. */
-export function planEnd(situation: Situation, layers: Layers, ending: Ending, wallMs: number): Progress {
+export function planEnd(
+  situation: Situation,
+  layers: Layers,
+  ending: EndDecision,
+  wallMs: number,
+): ChangeProgress {
   const { census, waits } = situation;
   const { state, reason, isHeld } = ending;
   const tried = { ...noteReaders(situation, layers), trial: addUpSteps(situation) };
@@ -68,11 +82,11 @@ export function planEnd(situation: Situation, layers: Layers, ending: Ending, wa
   return isDone ? { ...ended, done: true, outcome: summarize(census, layers) } : ended;
 }
 
-export function planFinish({ progress, census }: Situation, layers: Layers): Progress {
+export function planFinish({ progress, census }: Situation, layers: Layers): ChangeProgress {
   return { ...progress, done: true, outcome: summarizeFinally(omitUnaltered(progress, census), layers) };
 }
 
-function noteReaders({ progress, census }: Situation, layers: Layers): Progress {
+function noteReaders({ progress, census }: Situation, layers: Layers): ChangeProgress {
   const names = layers.map(({ name }) => name);
   const { ignored: before, ...rest } = noteAffected(
     noteUnaltered(progress, census.readers),

@@ -1,6 +1,12 @@
 /** Chooses the readers that try a change. */
 
-import { hashReader, isNamed, isPassedOver, type Progress, type TrialGroup } from '../progress/progress.ts';
+import {
+  type ChangeProgress,
+  hashReader,
+  isNamed,
+  isPassedOver,
+  type TrialGroup,
+} from '../progress/progress.ts';
 import type { ReaderFacts } from '../readers/facts.ts';
 import { isConcerned } from '../readers/standing.ts';
 
@@ -39,7 +45,7 @@ export function isMember(reader: ReaderFacts, group: GroupName): boolean {
 }
 
 /** Groups the readers by `toGroupKey`. A trial reader stays in its group while its connection is lost. */
-export function listCohorts(progress: Progress, readers: readonly ReaderFacts[]): Map<string, Cohort> {
+export function listCohorts(progress: ChangeProgress, readers: readonly ReaderFacts[]): Map<string, Cohort> {
   const cohorts = new Map<string, Cohort>();
   for (const reader of readers) {
     if (!isConcerned(reader)) continue;
@@ -63,14 +69,14 @@ export function listCandidates({ instances }: Cohort): string[] {
 }
 
 /** Returns the candidates of a cohort that have not had the value yet. */
-export function listSpares(progress: Progress, cohort: Cohort): string[] {
+export function listSpares(progress: ChangeProgress, cohort: Cohort): string[] {
   const isFresh = ({ id }: ReaderFacts): boolean => !isNamed(progress, id) && !isPassedOver(progress, id);
   return listCandidates(cohort).filter((instance) => cohort.instances.get(instance)?.every(isFresh));
 }
 
 /** The readers of a trial while they are being chosen. One process can be an instance of several services, and counts in each. */
-export class Selection {
-  readonly #progress: Progress;
+class TrialChooser {
+  readonly #progress: ChangeProgress;
   readonly #cohorts: ReadonlyMap<string, Cohort>;
   readonly #percent: number;
   readonly #readers = new Set<string>();
@@ -78,7 +84,7 @@ export class Selection {
   readonly #tried = new Map<string, Set<string>>();
 
   /** Begins with the trial readers of `progress` that are still there. */
-  constructor(progress: Progress, cohorts: ReadonlyMap<string, Cohort>, step: number) {
+  constructor(progress: ChangeProgress, cohorts: ReadonlyMap<string, Cohort>, step: number) {
     this.#progress = progress;
     this.#cohorts = cohorts;
     this.#percent = progress.plan.steps[step - 1] as number;
@@ -147,12 +153,12 @@ export class Selection {
 
 /** Returns the groups of a step: the trial readers that are still there, and further ones from the front of each group's `ranking`. */
 export function chooseTrial(
-  progress: Progress,
+  progress: ChangeProgress,
   cohorts: ReadonlyMap<string, Cohort>,
   step: number,
   rankings: ReadonlyMap<string, readonly string[]>,
 ): TrialGroup[] {
-  const selection = new Selection(progress, cohorts, step);
+  const selection = new TrialChooser(progress, cohorts, step);
 
   // Every service gets its first instance before a large one can use up the record.
   for (const [key, candidates] of rankings) selection.fill(key, candidates, 1);

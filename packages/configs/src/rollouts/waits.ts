@@ -3,7 +3,7 @@
  * begin again after a failover, so that readers get their full time to return and no two clocks have to agree.
  */
 
-import { hashReader, isNamed, isOpen, type Progress } from '../progress/progress.ts';
+import { type ChangeProgress, hashReader, isNamed, isOpen } from '../progress/progress.ts';
 import { SILENCE_MS } from '../readers/absent-members.ts';
 import type { Census, ReaderFacts } from '../readers/facts.ts';
 import { hasLeft, isConcerned } from '../readers/standing.ts';
@@ -24,11 +24,11 @@ export const PATIENCE_MS = {
 const GAP_MS_MAX = TRIAL_LEASE_MS.ttl - 2 * TRIAL_LEASE_MS.renewal;
 
 /** A `silent` reader owes an answer, a `slow` one has said that it needs time, and a `busy` one deals with another change first. */
-export type Wait = { readonly reader: ReaderFacts; readonly kind: 'silent' | 'slow' | 'busy' };
+export type ReaderWait = { readonly reader: ReaderFacts; readonly kind: 'silent' | 'slow' | 'busy' };
 
 /** What a change waits for at one moment. */
 export type Waits = {
-  readonly readers: readonly Wait[];
+  readonly readers: readonly ReaderWait[];
   /** The trial readers that no server knows, each as its hash. */
   readonly missing: readonly string[];
   /** The reasons for which the census may lack readers. */
@@ -51,9 +51,9 @@ export type Timing = {
   readonly silentSinceMs: ReadonlyMap<string, number>;
 };
 
-export function listWaits(progress: Progress, census: Census): Waits {
+export function listWaits(progress: ChangeProgress, census: Census): Waits {
   const findKind = isOpen(progress) ? findKindWhileOpen : findKindAfterEnd;
-  const readers: Wait[] = [];
+  const readers: ReaderWait[] = [];
   for (const reader of census.readers) {
     const kind = findKind(progress, reader);
     if (kind) readers.push({ reader, kind });
@@ -65,7 +65,7 @@ export function listWaits(progress: Progress, census: Census): Waits {
   return { readers, missing: listMissing(progress, census), gaps: concernsAll ? gaps : [] };
 }
 
-function findKindWhileOpen(progress: Progress, reader: ReaderFacts): Wait['kind'] | undefined {
+function findKindWhileOpen(progress: ChangeProgress, reader: ReaderFacts): ReaderWait['kind'] | undefined {
   const { proposed, current, presence } = reader;
   if (!isConcerned(reader) || proposed === 'refused' || proposed === 'failed') return undefined;
 
@@ -78,7 +78,7 @@ function findKindWhileOpen(progress: Progress, reader: ReaderFacts): Wait['kind'
   return needsTime(proposed) || needsTime(current) ? 'slow' : 'silent';
 }
 
-function findKindAfterEnd(progress: Progress, reader: ReaderFacts): Wait['kind'] | undefined {
+function findKindAfterEnd(progress: ChangeProgress, reader: ReaderFacts): ReaderWait['kind'] | undefined {
   const { current, presence } = reader;
   if (hasLeft(reader)) return undefined;
   if (progress.state !== 'promoted' && !isNamed(progress, reader.id)) return undefined;
@@ -93,7 +93,7 @@ function findKindAfterEnd(progress: Progress, reader: ReaderFacts): Wait['kind']
 const needsTime = (answer: ReaderFacts['proposed' | 'current']) =>
   answer === 'checking' || answer === 'taking';
 
-function listMissing({ state, trial }: Progress, { readers }: Census): string[] {
+function listMissing({ state, trial }: ChangeProgress, { readers }: Census): string[] {
   if (state === 'promoted' || trial.length === 0) return [];
 
   const known = new Set(readers.map(({ id }) => hashReader(id)));
@@ -103,7 +103,7 @@ function listMissing({ state, trial }: Progress, { readers }: Census): string[] 
 /** Returns the timing after a round. `last` is absent in the first round that this server runs for the change. */
 export function advanceTiming(
   last: Timing | undefined,
-  progress: Progress,
+  progress: ChangeProgress,
   waits: Waits,
   nowMs: number,
 ): Timing {
@@ -146,7 +146,7 @@ function carryWatch(before: Timing, haveAllTaken: boolean, nowMs: number): numbe
 
 /** Returns the time by which a step has outlasted `every`. It is negative until then. */
 export function measureOvertimeMs(
-  { plan }: Progress,
+  { plan }: ChangeProgress,
   { nowMs, watchedSinceMs = nowMs }: Pick<Timing, 'nowMs' | 'watchedSinceMs'>,
 ): number {
   return nowMs - watchedSinceMs - plan.every * 1000;

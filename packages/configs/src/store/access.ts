@@ -8,18 +8,18 @@ import {
   toConfigLayerKey,
   toConfigSecretKey,
 } from '@muster/contract';
-import type { CallOptions, EtcdApi, RangeRequest, RequestOp, ResponseHeader } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions, RangeRequest, RequestOp, ResponseHeader } from '@muster/kv';
 import type { StoreContext } from '@muster/store-access';
 import {
   describeLayer,
   getScope,
   isDefaultLayer,
   type LayerId,
-  type Selection,
+  type LayerSelection,
   toDefaultLayer,
 } from './layer-id.ts';
 import { cut } from './own-store.ts';
-import { remove, type Version } from './records.ts';
+import { type LayerVersion, remove } from './records.ts';
 
 const PROBES_PER_CALL = 100;
 const ALL_LAYERS = toSpan(CONFIG_PREFIX);
@@ -51,14 +51,18 @@ const probeSecret = (id: LayerId): Probe => ({
 });
 
 /** Rejects unless the client may write all these keys. The deletions are in the branch that never runs. */
-export function probeWrites(api: EtcdApi, spans: readonly Parameters<typeof remove>[0][], call: CallOptions) {
+export function probeWrites(
+  api: EtcdApi,
+  spans: readonly Parameters<typeof remove>[0][],
+  call: EtcdCallOptions,
+) {
   return api.txn({ compare: [], success: [], failure: spans.map(remove) }, call);
 }
 
 /** Tells who can reach a server. */
 type Exposure = {
   /** Resolves with whether logins are on. */
-  readonly hasLogins: (call: CallOptions) => Promise<boolean>;
+  readonly hasLogins: (call: EtcdCallOptions) => Promise<boolean>;
   /** Whether other machines can connect. */
   readonly isReachable: boolean;
 };
@@ -80,9 +84,9 @@ export class ConfigAccess {
 
   /** Checks that the client may read the value that is merged from `layers`. The default layers count even if they do not exist. */
   async checkValue(
-    selection: Selection,
-    layers: readonly Version[],
-    call: CallOptions,
+    selection: LayerSelection,
+    layers: readonly LayerVersion[],
+    call: EtcdCallOptions,
   ): Promise<ResponseHeader> {
     const { names } = selection;
     const others = layers.filter((layer) => !isDefaultLayer(layer));
@@ -98,18 +102,18 @@ export class ConfigAccess {
   }
 
   /** Checks that the client may read the history, the source, the readers and the rollouts of layers. */
-  async checkHistory(ids: LayerId | readonly LayerId[], call: CallOptions): Promise<void> {
+  async checkHistory(ids: LayerId | readonly LayerId[], call: EtcdCallOptions): Promise<void> {
     for (const some of cut([ids].flat(), PROBES_PER_CALL)) await this.#read(some.map(probeHistory), call);
   }
 
   /** Checks that the client may read every configuration that is no secret. */
-  async checkAllValues(call: CallOptions): Promise<void> {
+  async checkAllValues(call: EtcdCallOptions): Promise<void> {
     await this.#context.refuseScopedToken(call);
     await this.#context.api.range({ ...ALL_LAYERS, keysOnly: true, limit: 1, uncounted: true }, call);
   }
 
   /** Rejects for a client that has to log in, and for a scoped token. */
-  async checkLogin(call: CallOptions): Promise<void> {
+  async checkLogin(call: EtcdCallOptions): Promise<void> {
     const { api } = this.#context;
     await this.#context.refuseScopedToken(call);
     await api
@@ -118,23 +122,23 @@ export class ConfigAccess {
   }
 
   /** Checks that the client may read the values of a secret's layer. */
-  async checkSecret(id: LayerId, call: CallOptions): Promise<void> {
+  async checkSecret(id: LayerId, call: EtcdCallOptions): Promise<void> {
     await this.#read([probeSecret(id)], call);
     await this.#refusePages(call);
   }
 
   /** Rejects with UNPROCESSABLE if this server could not keep a secret. */
-  async checkSecrecy(call: CallOptions): Promise<void> {
+  async checkSecrecy(call: EtcdCallOptions): Promise<void> {
     const { isReachable, hasLogins } = this.#exposure;
     if (isReachable && !(await hasLogins(call))) throw new KvError('UNPROCESSABLE', { detail: NO_SECRETS });
   }
 
-  async mayReadSecret(id: LayerId, call: CallOptions): Promise<boolean> {
+  async mayReadSecret(id: LayerId, call: EtcdCallOptions): Promise<boolean> {
     return (await permitted(this.checkSecret(id, call).then(() => true))) ?? false;
   }
 
   /** Returns the layers whose values the client may read unless they are secret. It rejects only for a bad login. */
-  async filterReadable<Id extends LayerId>(ids: readonly Id[], call: CallOptions): Promise<Id[]> {
+  async filterReadable<Id extends LayerId>(ids: readonly Id[], call: EtcdCallOptions): Promise<Id[]> {
     const { api } = this.#context;
     const mayRead = (span: RangeRequest) =>
       api.range({ ...count(span), serializable: true }, call).then(() => true, ifDenied(false));
@@ -150,7 +154,7 @@ export class ConfigAccess {
   }
 
   /** Checks that the client may publish all these layers. */
-  async checkPublish(ids: readonly LayerId[], call: CallOptions): Promise<void> {
+  async checkPublish(ids: readonly LayerId[], call: EtcdCallOptions): Promise<void> {
     const { api } = this.#context;
     const mayWrite = (spans: Parameters<typeof probeWrites>[1]) =>
       probeWrites(api, spans, call).then(() => true, ifDenied(false));
@@ -166,14 +170,14 @@ export class ConfigAccess {
   }
 
   /** A page gets a secret only with a user's own login. */
-  async #refusePages(call: CallOptions): Promise<void> {
+  async #refusePages(call: EtcdCallOptions): Promise<void> {
     await this.#context.refuseScopedToken(call);
     if (call.isPage && !(await this.#exposure.hasLogins(call)))
       throw new KvError('PERMISSION_DENIED', { detail: NO_PAGES });
   }
 
   /** Makes the reads at one revision. If they are denied, it makes each alone: a token may stand for several users. */
-  async #read(probes: readonly Probe[], call: CallOptions) {
+  async #read(probes: readonly Probe[], call: EtcdCallOptions) {
     const { api } = this.#context;
     const success = probes.map(({ range }): RequestOp => ({ type: 'range', range }));
     const together =

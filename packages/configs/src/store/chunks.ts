@@ -3,13 +3,13 @@ import { utf8, utf8Text } from '@muster/base';
 import type { KeyValue, RequestOp } from '@muster/kv';
 import type { Encrypt } from '@muster/registry';
 import { toLayerKey } from './layer-id.ts';
-import { put, toTextsPrefix, type Version } from './records.ts';
+import { type LayerVersion, put, toTextsPrefix } from './records.ts';
 
 /** A version as it was written, and its value. */
-export type Text = { readonly source: string; readonly json: string };
+export type ConfigText = { readonly source: string; readonly json: string };
 
 /** One stored piece of a text. */
-export type Chunk = {
+type TextChunk = {
   readonly kv: KeyValue;
   /** Its part of the text and its position there, such as `source.000`. */
   readonly name: string;
@@ -26,15 +26,15 @@ const ENCRYPTED = 'encrypted.';
 
 const BOM_KEEPING = new TextDecoder('utf-8', { ignoreBOM: true });
 
-const toKey = ({ textId }: Version, name: string) => utf8(toTextsPrefix(textId as string) + name);
+const toKey = ({ textId }: LayerVersion, name: string) => utf8(toTextsPrefix(textId as string) + name);
 
 /** With the number of chunks, a text cannot be cut short unnoticed. */
-const toContext = (version: Version, name: string, count: number): string =>
+const toContext = (version: LayerVersion, name: string, count: number): string =>
   `${toLayerKey(version)}@${version.version} ${name} of ${count}`;
 
 /** Returns the puts of a version's text. The value is left out if it is the text itself. A secret needs `encrypt`. */
-export function putText(version: Version, { source, json }: Text, encrypt?: Encrypt): RequestOp[] {
-  const split = (part: keyof Text, bytes: Uint8Array) =>
+export function putText(version: LayerVersion, { source, json }: ConfigText, encrypt?: Encrypt): RequestOp[] {
+  const split = (part: keyof ConfigText, bytes: Uint8Array) =>
     Array.from({ length: Math.max(1, Math.ceil(bytes.length / CHUNK_BYTES)) }, (_, at) => ({
       name: `${part}.${String(at).padStart(3, '0')}`,
       value: bytes.subarray(at * CHUNK_BYTES, (at + 1) * CHUNK_BYTES),
@@ -49,9 +49,9 @@ export function putText(version: Version, { source, json }: Text, encrypt?: Encr
 }
 
 /** Takes all keys under the prefix of a version's text. */
-export function listChunks(version: Version, kvs: readonly KeyValue[]): Chunk[] {
+export function listChunks(version: LayerVersion, kvs: readonly KeyValue[]): TextChunk[] {
   const nameAt = toTextsPrefix(version.textId as string).length;
-  const chunks = kvs.map((kv): Chunk => {
+  const chunks = kvs.map((kv): TextChunk => {
     const stored = utf8Text(kv.key).slice(nameAt);
     const name = stored.replace(ENCRYPTED, '');
     const context = toContext(version, name, kvs.length);
@@ -67,8 +67,11 @@ export function listChunks(version: Version, kvs: readonly KeyValue[]): Chunk[] 
 }
 
 /** Returns `undefined` if the text is not there. `read` gives a chunk's bytes in clear text. */
-export function joinChunks(chunks: readonly Chunk[], read: (chunk: Chunk) => Uint8Array): Text | undefined {
-  const join = (part: keyof Text) => {
+export function joinChunks(
+  chunks: readonly TextChunk[],
+  read: (chunk: TextChunk) => Uint8Array,
+): ConfigText | undefined {
+  const join = (part: keyof ConfigText) => {
     const values = chunks.filter(({ name }) => name.startsWith(part)).map(read);
     return values.length === 0 ? undefined : BOM_KEEPING.decode(Buffer.concat(values));
   };

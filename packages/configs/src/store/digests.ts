@@ -5,7 +5,7 @@
 import { unless } from '@muster/contract';
 import type { Edit } from './edits.ts';
 import type { StoreParts } from './parts.ts';
-import type { Version } from './records.ts';
+import type { LayerVersion } from './records.ts';
 
 const TOKEN_MARK = '~';
 
@@ -14,11 +14,11 @@ export const isToken = (digest: string | undefined): boolean => digest?.startsWi
 export const toToken = (id: string): string => TOKEN_MARK + id;
 
 /** Whether a version is a secret's, and was stored by a release that did not hide its hashes. */
-export const showsDigests = ({ secret, hash }: Version): boolean =>
+export const showsDigests = ({ secret, hash }: LayerVersion): boolean =>
   secret === true && hash !== undefined && !isToken(hash);
 
 /** Returns a version as it may be stored. */
-export function hideDigests(version: Version): Version {
+export function hideDigests(version: LayerVersion): LayerVersion {
   const { secret, hash, sourceHash, textId = '' } = version;
   if (!secret || hash === undefined) return version;
 
@@ -38,7 +38,7 @@ export async function inheritTokens(parts: StoreParts, edits: readonly Edit[]): 
   return inherited;
 }
 
-async function inherit({ texts, worker }: StoreParts, edit: Edit, current: Version): Promise<Edit> {
+async function inherit({ texts, worker }: StoreParts, edit: Edit, current: LayerVersion): Promise<Edit> {
   const { content } = edit;
   if (!content) return edit;
 

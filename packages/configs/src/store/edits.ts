@@ -8,18 +8,18 @@ import {
   KvError,
   type ConfigMistake as Mistake,
 } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
-import { ConfigMistake, hideNames } from '../values/syntax/mistake.ts';
+import type { EtcdCallOptions } from '@muster/kv';
+import { ConfigTextError, hideNames } from '../values/syntax/mistake.ts';
 import type { ConfigWorker } from '../worker/config-worker.ts';
 import { getVersion, noSuchLayer, omitUndefined, requireValid } from './history.ts';
 import { describeLayer, type LayerId, toLayerId, toLayerKey } from './layer-id.ts';
 import { cut } from './own-store.ts';
 import type { StoreParts } from './parts.ts';
-import type { Version } from './records.ts';
-import type { Text, Texts } from './texts.ts';
+import type { LayerVersion } from './records.ts';
+import type { ConfigText, Texts } from './texts.ts';
 
 /** A text that has a value. */
-export type Content = Text & {
+export type Content = ConfigText & {
   readonly format: ConfigFormat;
   readonly hash: string;
   readonly sourceHash: string;
@@ -34,7 +34,7 @@ export type Edit = LayerId & {
   /** The client has not named the layer. It is written again as it is, because its name becomes a secret. */
   readonly follows?: true | undefined;
   /** The version that a rollback writes again. */
-  readonly restores?: Version | undefined;
+  readonly restores?: LayerVersion | undefined;
   /** The deletion also drops the layer's history. */
   readonly purges?: true | undefined;
   /** The edit comes from `apply`. */
@@ -53,7 +53,7 @@ export const getLayerOfFile = ({ name, ns = DEFAULT_NAMESPACE, lane }: ConfigFil
 export async function parseFiles(
   files: readonly ConfigFile[],
   { table, worker }: Pick<StoreParts, 'table' | 'worker'>,
-  call: CallOptions,
+  call: EtcdCallOptions,
 ): Promise<Edit[]> {
   const isSecret = ({ name, secret }: ConfigFile): boolean =>
     secret === true || table.isSecret(name) || table.isDeletedSecret(name);
@@ -68,7 +68,8 @@ export async function parseFiles(
   const read = async (file: ConfigFile): Promise<Edit> => {
     const id = getLayerOfFile(file);
     const first = origins.get(toLayerKey(id));
-    if (first) throw new ConfigMistake(`${first.file ?? 'another file'} is the same layer: keep one of them`);
+    if (first)
+      throw new ConfigTextError(`${first.file ?? 'another file'} is the same layer: keep one of them`);
 
     origins.set(toLayerKey(id), file);
     const content = await parseFile(file, worker, call).catch((error) => {
@@ -93,14 +94,14 @@ export async function parseFiles(
 async function parseFile(
   { format, text, textBase64 }: ConfigFile,
   worker: ConfigWorker,
-  call: CallOptions,
+  call: EtcdCallOptions,
 ): Promise<Content> {
   const getBytes = () => (text === undefined ? Buffer.from(textBase64 ?? '', 'base64') : Buffer.from(text));
   if (format === 'binary') return worker.run(call, 'parseBinary', getBytes());
 
   const source = text ?? decodeVerbatim(getBytes());
   if (!source.isWellFormed())
-    throw new ConfigMistake('the text has half of a surrogate pair, which UTF-8 cannot hold');
+    throw new ConfigTextError('the text has half of a surrogate pair, which UTF-8 cannot hold');
 
   const { json, ...hashes } = await worker.run(call, 'parse', format, source);
   // A text that is its own value is kept in memory once.
@@ -112,9 +113,9 @@ function toMistake(file: ConfigFile, error: unknown): Mistake {
   const place = { ...toLayerId(getLayerOfFile(file)), ...omitUndefined({ file: file.file }) };
   if (error instanceof KvError && error.code === 'UNPROCESSABLE')
     throw new KvError(error.code, { detail: describeMistake({ ...place, cause: `${error.detail}` }) });
-  if (!(error instanceof ConfigMistake || error instanceof EncodingError)) throw error;
+  if (!(error instanceof ConfigTextError || error instanceof EncodingError)) throw error;
 
-  const line = error instanceof ConfigMistake ? error.line : undefined;
+  const line = error instanceof ConfigTextError ? error.line : undefined;
   return { ...place, ...omitUndefined({ line }), cause: error.message.replace(/^line \d+: /, '') };
 }
 
@@ -128,7 +129,7 @@ function listSome(items: readonly string[], separator: string): string {
 }
 
 /** Returns a version's text, to write it again. */
-export async function loadContent(texts: Texts, version: Version): Promise<Content | undefined> {
+export async function loadContent(texts: Texts, version: LayerVersion): Promise<Content | undefined> {
   const { format, hash, sourceHash } = version;
   return format && hash && sourceHash
     ? { ...(await texts.load(version)), format, hash, sourceHash }
@@ -137,11 +138,11 @@ export async function loadContent(texts: Texts, version: Version): Promise<Conte
 
 /** Chooses the version that a rollback returns to, or `undefined` if it undoes the layer's creation. Throws NOT_FOUND. */
 export function findRollbackTarget(
-  history: readonly Version[],
+  history: readonly LayerVersion[],
   id: LayerId,
-  current: Version | undefined,
+  current: LayerVersion | undefined,
   number?: number,
-): Version | undefined {
+): LayerVersion | undefined {
   if (number !== undefined) return requireValid(getVersion(history, id, number));
   if (!current) throw noSuchLayer(id);
   if (isCreation(history, current)) return undefined;
@@ -153,7 +154,7 @@ export function findRollbackTarget(
 }
 
 /** A rollback is no creation, so one rollback too many deletes nothing. */
-function isCreation(history: readonly Version[], { before, deleted, restores }: Version): boolean {
+function isCreation(history: readonly LayerVersion[], { before, deleted, restores }: LayerVersion): boolean {
   if (deleted || restores !== undefined) return false;
   return before === undefined || history.some((earlier) => earlier.version === before && earlier.deleted);
 }

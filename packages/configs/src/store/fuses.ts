@@ -6,7 +6,7 @@
 import { toSpan } from '@muster/base';
 import { NO_SPACE_REMEDY } from '@muster/contract';
 import type { RequestOp } from '@muster/kv';
-import { isOpen, type Progress } from '../progress/progress.ts';
+import { type ChangeProgress, isOpen } from '../progress/progress.ts';
 import { LIVE_PREFIX, putRecord, remove, toLiveKey } from './records.ts';
 
 type Fuse = 'open' | 'pending';
@@ -21,7 +21,7 @@ export const putFuses = (id: string): RequestOp[] => FUSES.map((fuse) => putReco
 export const removeFuses = (id: string): RequestOp => remove(toSpan(`${LIVE_PREFIX}fuses/${id}/`));
 
 /** Lists the fuses that stand for a transition. There are none for one that would let an open change go on. */
-export function listFusesFor(before: Progress, after: Progress): Fuse[] {
+export function listFusesFor(before: ChangeProgress, after: ChangeProgress): Fuse[] {
   const isStopped = after.state === 'rolled-back' || after.state === 'refused';
   if (isOpen(before) && !isStopped) return [];
 
@@ -29,10 +29,10 @@ export function listFusesFor(before: Progress, after: Progress): Fuse[] {
 }
 
 /** Returns the progress that a record stands for. That is the record itself unless a missing fuse alters it. */
-export function applyFuses(stored: Progress, hasFuse: (fuse: Fuse) => boolean): Progress {
+export function applyFuses(stored: ChangeProgress, hasFuse: (fuse: Fuse) => boolean): ChangeProgress {
   if (stored.done) return stored;
 
   const isStopped = isOpen(stored) && !hasFuse('open');
-  const progress: Progress = isStopped ? { ...stored, state: 'rolled-back', reason: REASON } : stored;
+  const progress: ChangeProgress = isStopped ? { ...stored, state: 'rolled-back', reason: REASON } : stored;
   return isOpen(progress) || hasFuse('pending') ? progress : { ...progress, done: true };
 }

@@ -1,16 +1,16 @@
 /** Reads the versions of layers. It checks no permissions. */
 import { type ConfigLayer, type ConfigVersion, KvError } from '@muster/contract';
 import { HIDDEN_NAME } from '../values/syntax/mistake.ts';
-import { describeLayer, type LayerId, listLayers, type Selection, toLayerKey } from './layer-id.ts';
+import { describeLayer, type LayerId, type LayerSelection, listLayers, toLayerKey } from './layer-id.ts';
 import type { OwnStore } from './own-store.ts';
-import { ifExists, isPromoted, toHistorySpan, type Version } from './records.ts';
+import { ifExists, isPromoted, type LayerVersion, toHistorySpan } from './records.ts';
 import { decodeHistory } from './settle.ts';
 import { type ConfigTable, findCandidate } from './table.ts';
 
 /** Lists a layer's versions, the oldest first, each with its state. The table must be current. */
-export async function readHistory(store: OwnStore, table: ConfigTable, id: LayerId): Promise<Version[]> {
+export async function readHistory(store: OwnStore, table: ConfigTable, id: LayerId): Promise<LayerVersion[]> {
   const open = table.findOpen(id);
-  const offered = open ? [{ ...(findCandidate(open, id) as Version), state: open.progress.state }] : [];
+  const offered = open ? [{ ...(findCandidate(open, id) as LayerVersion), state: open.progress.state }] : [];
   const key = toLayerKey(id);
   const unsettled = table.records
     .listUnsettled()
@@ -23,10 +23,10 @@ export async function readHistory(store: OwnStore, table: ConfigTable, id: Layer
 }
 
 /** Returns the version that was promoted last, which may be a deletion. */
-export const findPromoted = (history: readonly Version[]) => history.findLast(isPromoted);
+export const findPromoted = (history: readonly LayerVersion[]) => history.findLast(isPromoted);
 
 /** Throws NOT_FOUND. */
-export function getVersion(history: readonly Version[], id: LayerId, number: number): Version {
+export function getVersion(history: readonly LayerVersion[], id: LayerId, number: number): LayerVersion {
   const found = history.find(({ version }) => version === number);
   if (found) return found;
   if (history.length === 0) throw noSuchLayer(id);
@@ -36,7 +36,7 @@ export function getVersion(history: readonly Version[], id: LayerId, number: num
 }
 
 /** Throws UNPROCESSABLE for a broken text that 1.0.0-rc.3 has kept. */
-export function requireValid(version: Version): Version {
+export function requireValid(version: LayerVersion): LayerVersion {
   if (version.deleted || version.hash !== undefined) return version;
   const detail = `version ${version.version} of ${describeLayer(version)} has no value: ${version.reason}`;
   throw new KvError('UNPROCESSABLE', { detail });
@@ -45,7 +45,7 @@ export function requireValid(version: Version): Version {
 export const noSuchLayer = (id: LayerId) =>
   new KvError('NOT_FOUND', { detail: `there is no configuration ${describeLayer(id)}` });
 
-export function toConfigVersion(version: Version, isCurrent: boolean): ConfigVersion {
+export function toConfigVersion(version: LayerVersion, isCurrent: boolean): ConfigVersion {
   const { state = 'offered', deleted, format, at, by, note, restores, reason } = version;
   const fields = showFields(version);
   const current = isCurrent && !deleted ? true : undefined;
@@ -54,7 +54,10 @@ export function toConfigVersion(version: Version, isCurrent: boolean): ConfigVer
 }
 
 /** Earlier releases have stored the names of a secret's fields. */
-export function showFields({ secret, fields }: Pick<Version, 'secret' | 'fields'>): Version['fields'] {
+export function showFields({
+  secret,
+  fields,
+}: Pick<LayerVersion, 'secret' | 'fields'>): LayerVersion['fields'] {
   if (!secret || !fields) return fields;
   const hide = (paths: readonly string[]): string[] => (paths.length > 0 ? [HIDDEN_NAME] : []);
   return { added: hide(fields.added), removed: hide(fields.removed), changed: hide(fields.changed) };
@@ -67,10 +70,10 @@ export function omitUndefined<T extends object>(fields: T) {
 
 /** Lists the sets of versions that a selection's readers have had, from `layers` backwards. */
 export function listEarlierSelections(
-  selection: Selection,
-  histories: readonly (readonly Version[])[],
+  selection: LayerSelection,
+  histories: readonly (readonly LayerVersion[])[],
   layers: readonly ConfigLayer[],
-): Version[][] {
+): LayerVersion[][] {
   const promoted = histories.flat().filter(isPromoted);
   promoted.sort(
     (a, b) =>
@@ -85,8 +88,8 @@ export function listEarlierSelections(
       .filter(({ before }) => before)
       .map(toLayerKey),
   );
-  const current = new Map<string, Version>();
-  const timeline: Version[][] = [];
+  const current = new Map<string, LayerVersion>();
+  const timeline: LayerVersion[][] = [];
   for (const [at, version] of promoted.entries()) {
     current.set(toLayerKey(version), version);
     unknown.delete(toLayerKey(version));

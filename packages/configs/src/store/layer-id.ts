@@ -5,7 +5,7 @@ import { toLaneNamespace } from '@muster/services';
 export type LayerId = { readonly name: string; readonly ns: string; readonly lane?: string | undefined };
 
 /** Names what a reader follows. A later name wins. */
-export type Selection = {
+export type LayerSelection = {
   readonly names: readonly string[];
   readonly ns: string;
   readonly lane?: string | undefined;
@@ -32,7 +32,7 @@ export const toConfigLayer = (layer: LayerId & { readonly version: number }): Co
 });
 
 /** Lists the layers that a reader's value is merged from if they exist, the lowest first. */
-export function listLayers({ names, ns, lane }: Selection): LayerId[] {
+export function listLayers({ names, ns, lane }: LayerSelection): LayerId[] {
   return names.flatMap((name) => [
     toDefaultLayer(name),
     ...(ns === DEFAULT_NAMESPACE ? [] : [{ name, ns }]),

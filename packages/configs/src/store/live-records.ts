@@ -2,22 +2,22 @@
 import { utf8Text } from '@muster/base';
 import { isOnlyAdopted } from '@muster/contract';
 import type { KeyValue } from '@muster/kv';
-import { DRY_RUN_PROGRESS, isOpen, type Progress } from '../progress/progress.ts';
+import { type ChangeProgress, DRY_RUN_PROGRESS, isOpen } from '../progress/progress.ts';
 import { applyFuses } from './fuses.ts';
 import { getScope, type LayerId, toLayerKey } from './layer-id.ts';
 import {
-  type Change,
+  type ChangeRecord,
   type DryRun,
   decodeRecord,
   endVersions,
-  type Head,
   isPromoted,
+  type LayerHead,
+  type LayerVersion,
   LIVE_PREFIX,
   type Marker,
   OWN_REVISION,
   type Proposal,
   signVersions,
-  type Version,
 } from './records.ts';
 
 /** What some revisions have moved. */
@@ -25,18 +25,18 @@ export type News = {
   /** The keys of the layers that have another promoted version, or whose change has moved. */
   readonly layers: ReadonlySet<string>;
   /** The changes that began or moved. */
-  readonly changes: readonly Change[];
+  readonly changes: readonly ChangeRecord[];
 };
 
 type Stored<T> = { readonly record: T; readonly revision: number; readonly bytes: number };
 
 /** One layer as of the latest revision. */
 type Layer = {
-  head?: Head | undefined;
+  head?: LayerHead | undefined;
   /** The version of a change that is promoted and not yet settled. It goes before the head's. */
-  promoted?: Version | undefined;
+  promoted?: LayerVersion | undefined;
   /** Its latest change, with the version that this change has for it. */
-  latest?: { readonly id: string; readonly order: number; readonly version: Version } | undefined;
+  latest?: { readonly id: string; readonly order: number; readonly version: LayerVersion } | undefined;
 };
 
 export class LiveRecords {
@@ -49,19 +49,19 @@ export class LiveRecords {
   /** The layers by name and then by `getScope`. */
   readonly names = new Map<string, Map<string, Layer>>();
   readonly proposals = new Map<string, Stored<Proposal>>();
-  readonly changes = new Map<string, Change>();
+  readonly changes = new Map<string, ChangeRecord>();
   /** The changes that are not done. */
-  readonly pending = new Map<string, Change>();
+  readonly pending = new Map<string, ChangeRecord>();
   /** The ids of changes whose texts are being written. */
   readonly staging = new Set<string>();
   /** The dry runs that readers are checking, by their ids. */
   readonly dryRuns = new Map<string, DryRun>();
   /** The changes whose records have yet to follow their fuses. */
-  readonly outdated = new Map<string, Change>();
+  readonly outdated = new Map<string, ChangeRecord>();
   /** The fuses that exist, each as `ID/FUSE`. */
   readonly #fuses = new Set<string>();
-  readonly #progress = new Map<string, Stored<Progress>>();
-  #promoted: readonly Version[] = [];
+  readonly #progress = new Map<string, Stored<ChangeProgress>>();
+  #promoted: readonly LayerVersion[] = [];
   #unsettledIds = '';
   /** What has been touched since the last `conclude`. */
   #touched = { layers: new Map<string, string>(), changes: new Set<string>() };
@@ -71,16 +71,16 @@ export class LiveRecords {
   }
 
   /** Returns the version that was promoted last, which may be a deletion. A name that 1.0.0-rc.3 has only adopted is a plain key, and has none. */
-  getPromoted(id: LayerId): Version | undefined {
+  getPromoted(id: LayerId): LayerVersion | undefined {
     return this.#findPromoted(this.getLayer(id));
   }
 
   /** Works like `getPromoted`, for all layers of a name. */
-  listPromoted(name: string): Version[] {
+  listPromoted(name: string): LayerVersion[] {
     return [...(this.names.get(name)?.values() ?? [])].flatMap((layer) => this.#findPromoted(layer) ?? []);
   }
 
-  #findPromoted(layer: Layer | undefined): Version | undefined {
+  #findPromoted(layer: Layer | undefined): LayerVersion | undefined {
     const version = getLastPromoted(layer);
     if (!version || !isOnlyAdopted(version, layer?.head)) return version;
 
@@ -118,7 +118,7 @@ export class LiveRecords {
     return { layers, changes };
   }
 
-  findOpen(id: LayerId): Change | undefined {
+  findOpen(id: LayerId): ChangeRecord | undefined {
     const change = this.pending.get(this.getLayer(id)?.latest?.id ?? '');
     return change && isOpen(change.progress) ? change : undefined;
   }
@@ -128,7 +128,7 @@ export class LiveRecords {
     this.markerRevision = revision;
   }
 
-  #takeHead(key: string, stored: Stored<Head> | undefined): void {
+  #takeHead(key: string, stored: Stored<LayerHead> | undefined): void {
     const layer = this.#touch(key);
     const head = stored?.record.kept && toLayerKey(stored.record) === key ? placeHead(stored) : undefined;
     this.headCount += Number(head !== undefined) - Number(layer.head !== undefined);
@@ -149,7 +149,7 @@ export class LiveRecords {
     this.hasHadSecret ||= this.proposals.get(id)?.record.layers.some(({ secret }) => secret) === true;
   }
 
-  #takeProgress(id: string, stored: Stored<Progress> | undefined): void {
+  #takeProgress(id: string, stored: Stored<ChangeProgress> | undefined): void {
     this.#touched.changes.add(id);
     if (stored?.record.plan) this.#progress.set(id, stored);
     else this.#progress.delete(id);
@@ -175,8 +175,8 @@ export class LiveRecords {
     else this.#fuses.delete(path);
   }
 
-  /** What the servers have found in keys has no progress, and makes no `Change`. */
-  #joinChange(id: string): Change | undefined {
+  /** What the servers have found in keys has no progress, and makes no `ChangeRecord`. */
+  #joinChange(id: string): ChangeRecord | undefined {
     const proposal = this.proposals.get(id);
     const stored = this.#progress.get(id);
     this.outdated.delete(id);
@@ -217,7 +217,7 @@ export class LiveRecords {
   }
 
   /** Lists the versions of the changes that have ended and are not yet settled. */
-  listUnsettled(): Version[] {
+  listUnsettled(): LayerVersion[] {
     return (this.marker?.unsettled ?? []).flatMap((outcome) => {
       const proposal = this.proposals.get(outcome.id)?.record;
       return proposal ? endVersions(proposal, outcome) : [];
@@ -259,7 +259,7 @@ function splitLayerKey(key: string): [scope: string, name: string] {
 }
 
 /** A head that was copied from another store names revisions that this store has not reached. */
-function placeHead({ record: head, revision }: Stored<Head>): Head {
+function placeHead({ record: head, revision }: Stored<LayerHead>): LayerHead {
   const place = (named: number) => (named === OWN_REVISION ? revision : Math.min(named, revision));
   return { ...head, keyRevision: place(head.keyRevision), seenRevision: place(head.seenRevision) };
 }

@@ -1,10 +1,16 @@
 import { SizedCache } from '@muster/base';
 import { KvError, unless } from '@muster/contract';
-import { ConfigMistake, hasDocuments, hideNames, type StackedLayer, type Target } from '../values/index.ts';
+import {
+  ConfigTextError,
+  type DeliveryFormat,
+  hasDocuments,
+  hideNames,
+  type StackedLayer,
+} from '../values/index.ts';
 import type { ConfigWorker } from '../worker/config-worker.ts';
 import { isToken } from './digests.ts';
-import type { Selection } from './layer-id.ts';
-import type { Change, Version } from './records.ts';
+import type { LayerSelection } from './layer-id.ts';
+import type { ChangeRecord, LayerVersion } from './records.ts';
 import type { ConfigTable } from './table.ts';
 import { ENTRY_CHARS, type Texts } from './texts.ts';
 
@@ -15,7 +21,7 @@ export type Value = {
   /** Equal values have equal hashes, whichever versions they come from. */
   readonly hash: string;
   /** The versions that were merged, the lowest first. */
-  readonly layers: readonly Version[];
+  readonly layers: readonly LayerVersion[];
   readonly secret: boolean;
   /** For a secret, the JSON of the public layers that it is merged with. */
   readonly publicJsons?: readonly string[];
@@ -24,7 +30,7 @@ export type Value = {
 const NO_VALUE: Value = { json: undefined, hash: '', layers: [], secret: false };
 const CACHE_CHARS = 32 * 1024 * 1024;
 
-const selectPublic = (layers: readonly Version[], stack: readonly StackedLayer[]): StackedLayer[] =>
+const selectPublic = (layers: readonly LayerVersion[], stack: readonly StackedLayer[]): StackedLayer[] =>
   stack.filter((_, at) => !layers[at]?.secret);
 
 /** Merges layers, and keeps the results. It checks no permissions. */
@@ -42,7 +48,7 @@ export class MergedValues {
   }
 
   /** Resolves with a reader's value in the table's revision, or with what it would be after the promotion of `change`. */
-  async resolve(selection: Selection, change?: Change): Promise<Value> {
+  async resolve(selection: LayerSelection, change?: ChangeRecord): Promise<Value> {
     const merge = async () => this.merge(this.#table.select(selection, change), selection.format);
     const value = await unless('READ_OVERTAKEN', merge());
     if (value) return value;
@@ -56,7 +62,7 @@ export class MergedValues {
    * Rejects with READ_OVERTAKEN if one of the versions has been dropped from its history, and with INVALID_CONFIG if the layers
    * cannot be had in this way.
    */
-  merge(layers: readonly Version[], format?: Target): Value | Promise<Value> {
+  merge(layers: readonly LayerVersion[], format?: DeliveryFormat): Value | Promise<Value> {
     if (layers.length === 0) return NO_VALUE;
 
     // Only a reader knows which names lie on top of each other, so those are checked when it is asked about a change.
@@ -77,13 +83,16 @@ export class MergedValues {
 
   async #loadAndMerge(
     key: string,
-    layers: readonly Version[],
-    unchecked: readonly Version[],
-    format: Target | undefined,
+    layers: readonly LayerVersion[],
+    unchecked: readonly LayerVersion[],
+    format: DeliveryFormat | undefined,
   ): Promise<Value> {
     const loaded = await this.#texts.loadStack(layers);
-    const stack = loaded.map((layer, at) => ({ ...layer, isNew: unchecked.includes(layers[at] as Version) }));
-    const [top, lowest] = [layers.at(-1) as Version, stack[0] as StackedLayer];
+    const stack = loaded.map((layer, at) => ({
+      ...layer,
+      isNew: unchecked.includes(layers[at] as LayerVersion),
+    }));
+    const [top, lowest] = [layers.at(-1) as LayerVersion, stack[0] as StackedLayer];
 
     const isAsStored = layers.length === 1 && format === undefined && !hasDocuments(lowest);
     const { json, hash } = isAsStored
@@ -105,27 +114,27 @@ export class MergedValues {
   /** A mistake names fields only if the public layers have it by themselves. */
   async #conceal(
     error: unknown,
-    layers: readonly Version[],
+    layers: readonly LayerVersion[],
     stack: readonly StackedLayer[],
-    format: Target | undefined,
+    format: DeliveryFormat | undefined,
   ): Promise<unknown> {
     const visible = selectPublic(layers, stack);
-    if (visible.length === stack.length || !(error instanceof ConfigMistake)) return error;
+    if (visible.length === stack.length || !(error instanceof ConfigTextError)) return error;
     if (visible.length === 0) return hideNames(error);
 
-    return this.#worker.run({ readersOf: (layers[0] as Version).name }, 'merge', visible, format).then(
+    return this.#worker.run({ readersOf: (layers[0] as LayerVersion).name }, 'merge', visible, format).then(
       () => hideNames(error),
       (ownError: unknown) => ownError,
     );
   }
 
   /** Readers name a value by its true hash, which the store lacks for a secret. */
-  #findHash({ name, hash = '' }: Version, json: string): string | Promise<string> {
+  #findHash({ name, hash = '' }: LayerVersion, json: string): string | Promise<string> {
     return isToken(hash) ? this.#worker.run({ readersOf: name }, 'hashValue', json) : hash;
   }
 
-  #refuse(key: string, layers: readonly Version[], error: unknown): never {
-    if (!(error instanceof ConfigMistake)) throw error;
+  #refuse(key: string, layers: readonly LayerVersion[], error: unknown): never {
+    if (!(error instanceof ConfigTextError)) throw error;
 
     const detail = `${[...new Set(layers.map(({ name }) => name))].join(', ')}: ${error.message}`;
     const refusal = new KvError('INVALID_CONFIG', { detail });

@@ -1,22 +1,22 @@
 /** Compares what the readers of a configuration get in two namespaces or lanes. */
 import type { ConfigDiff } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import { noSuchLayer } from './history.ts';
 import { type LayerId, toDefaultLayer } from './layer-id.ts';
 import type { StoreParts } from './parts.ts';
-import type { Version } from './records.ts';
+import type { LayerVersion } from './records.ts';
 
 /** Both sides have the same name. Rejects with NOT_FOUND if neither has a value. */
 export async function diffNamespaces(
   { table, access, texts, worker }: StoreParts,
   from: LayerId,
   to: LayerId,
-  call: CallOptions,
+  call: EtcdCallOptions,
 ): Promise<ConfigDiff> {
   await access.checkHistory([toDefaultLayer(from.name), from, to], call);
   await table.sync();
 
-  const select = ({ name, ns, lane }: LayerId): Version[] => table.select({ names: [name], ns, lane });
+  const select = ({ name, ns, lane }: LayerId): LayerVersion[] => table.select({ names: [name], ns, lane });
   const getNumber = (id: LayerId): number => table.getCurrent(id)?.version ?? 0;
   const [before, after] = [select(from), select(to)];
   const numbers = { from: getNumber(from), to: getNumber(to) };

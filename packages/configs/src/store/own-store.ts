@@ -2,7 +2,7 @@ import { getScheduler } from '@muster/admission';
 import { type Clock, utf8 } from '@muster/base';
 import { CONFIG_PREFIX, CONFIG_STORE_PREFIX, configKey, isRefusal, KvError } from '@muster/contract';
 import type { Compare, KeyValue, RangeRequest, RequestOp } from '@muster/kv';
-import type { Session } from '@muster/registry';
+import type { ServerSession } from '@muster/registry';
 
 export const REMEDY = `start this gateway with --token-user NAME:PASSWORD, for a user who may read and write ${CONFIG_STORE_PREFIX} and ${CONFIG_PREFIX}`;
 
@@ -15,10 +15,10 @@ export type Unit = { readonly ops: readonly RequestOp[]; readonly compare?: read
 
 /** The store as the server's own login reaches it. A refusal of that login must not look like a refusal of the client's. */
 export class OwnStore {
-  readonly session: Session;
+  readonly session: ServerSession;
   readonly clock: Clock;
 
-  constructor(session: Session) {
+  constructor(session: ServerSession) {
     this.session = session;
     this.clock = session.context.clock;
   }

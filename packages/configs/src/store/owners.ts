@@ -1,12 +1,12 @@
 /** Tells who has written a layer, so that an `apply` can keep to its own. */
 import type { LayerId } from './layer-id.ts';
-import type { Version } from './records.ts';
+import type { LayerVersion } from './records.ts';
 import { type ConfigTable, findCandidate } from './table.ts';
 
 /** Where the text of a layer has come from. */
 export type Provenance = {
   /** The version of the layer's open change, or else the promoted one. It may be a deletion. */
-  readonly latest: Version;
+  readonly latest: LayerVersion;
   /** An `apply` has written the layer, and none has deleted it since. */
   readonly isApplied: boolean;
   /** The owner that this `apply` has named, if any. */

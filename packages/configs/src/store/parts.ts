@@ -4,7 +4,7 @@ import type { MergedValues } from './merged-values.ts';
 import type { OwnStore } from './own-store.ts';
 import type { ConfigTable } from './table.ts';
 import type { Texts } from './texts.ts';
-import type { ConfigWriter, Draft } from './writer.ts';
+import type { ChangeDraft, ConfigWriter } from './writer.ts';
 
 /** The parts of one server's store of configurations. */
 export type StoreParts = {
@@ -24,7 +24,7 @@ export interface PlainKeys {
   /** Rejects with INVALID_CONFIG if one of these names, for which a reader has found no layer, is a plain key. */
   refuseToRead(names: readonly string[]): Promise<void>;
   /** Rejects with CONFLICT if a draft would leave a name both a configuration and a plain key. */
-  check(draft: Draft): Promise<void>;
+  check(draft: ChangeDraft): Promise<void>;
   /** Works like `ConfigWriter.propose`, after `check`. What a plain key held becomes a version before a draft takes its name. */
-  propose(plan: () => Promise<Draft | undefined>): Promise<void>;
+  propose(plan: () => Promise<ChangeDraft | undefined>): Promise<void>;
 }

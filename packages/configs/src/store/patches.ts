@@ -1,13 +1,13 @@
 /** Changes some fields of a layer's text, and keeps the rest, also what others write at the same time. */
 import { sleep } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
-import { ConfigMistake, hideNames } from '../values/syntax/mistake.ts';
+import type { EtcdCallOptions } from '@muster/kv';
+import { ConfigTextError, hideNames } from '../values/syntax/mistake.ts';
 import { type Edit, parseFiles } from './edits.ts';
 import { noSuchLayer } from './history.ts';
 import { describeLayer, type LayerId, toLayerId } from './layer-id.ts';
 import type { StoreParts } from './parts.ts';
-import type { Change } from './records.ts';
+import type { ChangeRecord } from './records.ts';
 
 /** A patch waits this long for other changes of its layer, which is less than the SDK's timeout. */
 const QUEUE_MS = 100_000;
@@ -18,7 +18,7 @@ class LayerIsBusy extends Error {}
 
 type Turn = {
   /** Tells whether the patch has to wait for the end of this open change of its layer. */
-  readonly yieldsTo: (open: Change) => boolean;
+  readonly yieldsTo: (open: ChangeRecord) => boolean;
   readonly signal: AbortSignal | undefined;
 };
 
@@ -62,7 +62,7 @@ export function createPatcher(
   { table, texts, worker }: StoreParts,
   id: LayerId,
   patch: string,
-  call: CallOptions,
+  call: EtcdCallOptions,
 ): () => Promise<Edit[]> {
   let latest: { readonly textId: string | undefined; readonly edits: Edit[] } | undefined;
 
@@ -86,7 +86,7 @@ export function createPatcher(
 }
 
 function explainMistake(error: unknown): never {
-  if (!(error instanceof ConfigMistake)) throw error;
+  if (!(error instanceof ConfigTextError)) throw error;
   throw new KvError('BAD_REQUEST', {
     detail: error.message,
     extra: { mistakes: [{ cause: error.message }] },

@@ -9,7 +9,7 @@ import {
   DEFAULT_NAMESPACE,
   KvError,
 } from '@muster/contract';
-import type { CallOptions, ResponseHeader } from '@muster/kv';
+import type { EtcdCallOptions, ResponseHeader } from '@muster/kv';
 import { HIDDEN_NAME } from '../values/index.ts';
 import {
   findPromoted,
@@ -26,15 +26,15 @@ import {
   getScope,
   isDefaultLayer,
   type LayerId,
+  type LayerSelection,
   listLayers,
-  type Selection,
   toConfigLayer,
   toDefaultLayer,
 } from './layer-id.ts';
 import type { Value } from './merged-values.ts';
 import { cut } from './own-store.ts';
 import type { PlainKeys, StoreParts } from './parts.ts';
-import type { Change, Version } from './records.ts';
+import type { ChangeRecord, LayerVersion } from './records.ts';
 
 /** The fields are those of `GET /v1/configs`. */
 export type ListQuery = Omit<LayerId, 'name'> & {
@@ -59,7 +59,10 @@ export class ConfigQueries {
   }
 
   /** Resolves with a reader's value. Its `json` is absent if no layer exists. */
-  async read(selection: Selection, call: CallOptions): Promise<{ header: ResponseHeader; value: Value }> {
+  async read(
+    selection: LayerSelection,
+    call: EtcdCallOptions,
+  ): Promise<{ header: ResponseHeader; value: Value }> {
     const { table, access, values } = this.#parts;
     const guessed = table.select(selection);
     // The guess may name a layer that is gone.
@@ -80,7 +83,11 @@ export class ConfigQueries {
   }
 
   /** Resolves with the last value that differs from that of `layers`, and that readers had before it. Rejects with NOT_FOUND. */
-  async readBefore(selection: Selection, layers: readonly ConfigLayer[], call: CallOptions): Promise<Value> {
+  async readBefore(
+    selection: LayerSelection,
+    layers: readonly ConfigLayer[],
+    call: EtcdCallOptions,
+  ): Promise<Value> {
     const { store, table, access, values } = this.#parts;
     await this.#begin(selection.names.map(toDefaultLayer), call);
     const ids = listLayers(selection).filter((id) => table.getPromoted(id));
@@ -103,7 +110,7 @@ export class ConfigQueries {
   }
 
   /** Resolves with one version of one layer, by default the current one, with its text as written and its value. */
-  async readVersion(id: LayerId, number: number | undefined, call: CallOptions) {
+  async readVersion(id: LayerId, number: number | undefined, call: EtcdCallOptions) {
     const { store, table, access, texts } = this.#parts;
     await this.#begin([id], call);
     const version =
@@ -118,7 +125,7 @@ export class ConfigQueries {
     return { version, ...(await texts.load(version)) };
   }
 
-  async listVersions(id: LayerId, call: CallOptions): Promise<ConfigHistory> {
+  async listVersions(id: LayerId, call: EtcdCallOptions): Promise<ConfigHistory> {
     const history = await this.#readHistory(id, call);
     const current = this.#parts.table.getPromoted(id) && findPromoted(history);
     return { versions: history.map((version) => toConfigVersion(version, version === current)).reverse() };
@@ -128,7 +135,7 @@ export class ConfigQueries {
   async diff(
     id: LayerId,
     asked: { from?: number | undefined; to?: number | undefined },
-    call: CallOptions,
+    call: EtcdCallOptions,
   ): Promise<ConfigDiff> {
     const { access, texts, worker } = this.#parts;
     const history = await this.#readHistory(id, call);
@@ -137,7 +144,7 @@ export class ConfigQueries {
 
     const from = asked.from ?? newer.before ?? 0;
     const versions = [from === 0 ? undefined : getVersion(history, id, from), newer];
-    const load = (version: Version | undefined) => texts.loadLayers([version && requireValid(version)]);
+    const load = (version: LayerVersion | undefined) => texts.loadLayers([version && requireValid(version)]);
     const [before, after] = await Promise.all([load(versions[0]), load(newer)]);
 
     const isSecret = versions.some((version) => version && this.#isSecret(version));
@@ -149,7 +156,7 @@ export class ConfigQueries {
   }
 
   /** Tells which layer each value comes from. */
-  async listOrigins(selection: Selection, call: CallOptions): Promise<ConfigOrigins> {
+  async listOrigins(selection: LayerSelection, call: EtcdCallOptions): Promise<ConfigOrigins> {
     const { table, access, texts, worker } = this.#parts;
     await this.#begin(selection.names.map(toDefaultLayer), call);
     const layers = table.select(selection);
@@ -175,7 +182,7 @@ export class ConfigQueries {
   /** Lists the names in their order, each with the layers that the client may read. Without `all`, these are the layers that a reader in `ns` gets. */
   async list(
     query: ListQuery,
-    call: CallOptions,
+    call: EtcdCallOptions,
   ): Promise<{ configs: Omit<ConfigSummary, 'readers'>[]; next?: string }> {
     const { table, access } = this.#parts;
     const { all, deleted, prefix = '', after = '', limit = PAGE_NAMES } = query;
@@ -207,13 +214,13 @@ export class ConfigQueries {
   }
 
   /** `versions` are promoted or offered. */
-  #summarize(name: string, versions: readonly Version[]): Omit<ConfigSummary, 'readers'> {
+  #summarize(name: string, versions: readonly LayerVersion[]): Omit<ConfigSummary, 'readers'> {
     const { table } = this.#parts;
     const promoted = versions.filter(({ state }) => state === 'promoted').sort(byPlace);
     const deleted = promoted.filter((layer) => layer.deleted);
     const changes = versions.flatMap((id) => table.findNewest(id) ?? []).sort((a, b) => a.order - b.order);
     const change = changes.findLast(({ progress }) => !progress.done) ?? changes.at(-1);
-    const summarize = (layer: Version) => ({
+    const summarize = (layer: LayerVersion) => ({
       ...summarizeLayer(layer),
       ...(table.getHead(layer)?.applied !== undefined && { applied: true }),
     });
@@ -226,7 +233,12 @@ export class ConfigQueries {
     };
   }
 
-  async #ifLayersMoved(selection: Selection, guessed: readonly Version[], error: unknown, call: CallOptions) {
+  async #ifLayersMoved(
+    selection: LayerSelection,
+    guessed: readonly LayerVersion[],
+    error: unknown,
+    call: EtcdCallOptions,
+  ) {
     const { table, access } = this.#parts;
     if (KvError.from(error).code !== 'PERMISSION_DENIED' || guessed.length === 0) throw error;
 
@@ -236,25 +248,25 @@ export class ConfigQueries {
     return access.checkValue(selection, layers, call);
   }
 
-  async #begin(ids: readonly LayerId[], call: CallOptions): Promise<void> {
+  async #begin(ids: readonly LayerId[], call: EtcdCallOptions): Promise<void> {
     await this.#parts.access.checkHistory(ids, call);
     await this.#parts.table.sync();
     await this.#plainKeys.awaitImport(ids.map(({ name }) => name));
   }
 
-  async #readHistory(id: LayerId, call: CallOptions): Promise<Version[]> {
+  async #readHistory(id: LayerId, call: EtcdCallOptions): Promise<LayerVersion[]> {
     await this.#begin([id], call);
     const history = await readHistory(this.#parts.store, this.#parts.table, id);
     if (history.length === 0) throw noSuchLayer(id);
     return history;
   }
 
-  #isSecret({ name, secret }: Version): boolean {
+  #isSecret({ name, secret }: LayerVersion): boolean {
     return secret === true || this.#parts.table.isSecret(name);
   }
 }
 
-const areSame = (a: readonly Version[], b: readonly Version[]) =>
+const areSame = (a: readonly LayerVersion[], b: readonly LayerVersion[]) =>
   a.length === b.length && a.every(({ textId }, at) => textId === b[at]?.textId);
 
 /** The default layer comes first, and a namespace before its lanes. */
@@ -269,11 +281,11 @@ function summarizeChange({
   startedAt,
   by,
   for: actsFor,
-}: Change): NonNullable<ConfigSummary['rollout']> {
+}: ChangeRecord): NonNullable<ConfigSummary['rollout']> {
   return { id, state: progress.state, startedAt, ...omitUndefined({ by, for: actsFor }) };
 }
 
-function summarizeLayer(version: Version): ConfigLayerSummary {
+function summarizeLayer(version: LayerVersion): ConfigLayerSummary {
   const { format = 'json', at, by } = version;
   return { ...toConfigLayer(version), format, ...omitUndefined({ at, by }) };
 }

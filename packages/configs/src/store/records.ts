@@ -8,7 +8,7 @@ import {
   type ConfigVersion,
 } from '@muster/contract';
 import type { RequestOp } from '@muster/kv';
-import type { Progress } from '../progress/progress.ts';
+import type { ChangeProgress } from '../progress/progress.ts';
 import { type LayerId, toLayerKey } from './layer-id.ts';
 
 /** The author of a version or a change, and the reason for it. */
@@ -23,7 +23,7 @@ export type Authorship = {
 };
 
 /** One version of a layer, without its text. */
-export type Version = LayerId &
+export type LayerVersion = LayerId &
   Authorship & {
     readonly version: number;
     /** How the version has ended. It is absent while that is up to its change. */
@@ -71,13 +71,13 @@ export type Version = LayerId &
   };
 
 /** What every server keeps in memory about a layer. */
-export type Head = LayerId & {
+export type LayerHead = LayerId & {
   /** The highest number that a version has had. */
   readonly last: number;
   /** The `sequence` of the versions that were settled last. */
   readonly sequence?: number | undefined;
   /** The version that was promoted last, which may be a deletion. */
-  readonly current?: Version | undefined;
+  readonly current?: LayerVersion | undefined;
   /** The number of versions in the history, and the size of their texts. */
   readonly kept: { readonly count: number; readonly bytes: number };
   /** The `sourceHash` of what `apply` wrote last. */
@@ -103,7 +103,7 @@ export type Proposal = Authorship & {
   /** The time of its writing, in ISO 8601. */
   readonly startedAt: string;
   /** The new versions. Only an import gives a layer more than one. */
-  readonly layers: readonly Version[];
+  readonly layers: readonly LayerVersion[];
   /** The open changes that this one has ended. */
   readonly replaces?: readonly string[] | undefined;
   /** It was written with the keys of `fuses.ts`, which a change of an earlier release lacks. */
@@ -111,10 +111,10 @@ export type Proposal = Authorship & {
 };
 
 /** One `set`, `apply`, `rollback` or `delete`. All its versions become current in the revision in which its state becomes `promoted`. */
-export type Change = Proposal & {
-  readonly progress: Progress;
+export type ChangeRecord = Proposal & {
+  readonly progress: ChangeProgress;
   /** The record that is still stored, if `progress` has moved on by a fuse. */
-  readonly outdated?: Progress | undefined;
+  readonly outdated?: ChangeProgress | undefined;
   /** The revision that wrote the record of its progress. */
   readonly modRevision: number;
   /** The revision that began the change. */
@@ -122,16 +122,16 @@ export type Change = Proposal & {
 };
 
 /** Versions that readers are to check, and that are never made. They are the value of their texts' key under `staging`. */
-export type DryRun = Pick<Change, 'id' | 'layers' | 'progress' | 'order'>;
+export type DryRun = Pick<ChangeRecord, 'id' | 'layers' | 'progress' | 'order'>;
 
 /** How a change has ended. */
-export type Outcome = {
+export type ChangeOutcome = {
   /** The id of the change. */
   readonly id: string;
-  readonly state: Progress['state'];
+  readonly state: ChangeProgress['state'];
   readonly reason?: string | undefined;
   /** Gives the `services` of its versions. */
-  readonly affected?: Progress['affected'] | undefined;
+  readonly affected?: ChangeProgress['affected'] | undefined;
   /** The `sequence` of its versions. */
   readonly sequence: number;
 };
@@ -145,7 +145,7 @@ export type Marker = {
   /** New versions get higher numbers than this. */
   readonly floor: number;
   /** The changes that have ended, and whose versions are not yet in all heads, histories and copies. */
-  readonly unsettled: readonly Outcome[];
+  readonly unsettled: readonly ChangeOutcome[];
 };
 
 /** Every server follows the keys under this prefix. */
@@ -183,7 +183,7 @@ export function decodeRecord<T>(value: Uint8Array): T | undefined {
 /** A change's author is stored once, and each of its versions gets it here. */
 export function signVersions(proposal: Proposal): Proposal {
   const { by, for: actsFor, note, owner, startedAt: at } = proposal;
-  const sign = (version: Version) =>
+  const sign = (version: LayerVersion) =>
     version.revision === undefined ? { ...version, by, for: actsFor, note, owner, at } : version;
   return { ...proposal, layers: proposal.layers.map(sign) };
 }
@@ -191,8 +191,8 @@ export function signVersions(proposal: Proposal): Proposal {
 /** Returns the versions of a change as its end leaves them. */
 export function endVersions(
   { layers }: Proposal,
-  { state, reason, affected = [], sequence }: Outcome,
-): Version[] {
+  { state, reason, affected = [], sequence }: ChangeOutcome,
+): LayerVersion[] {
   const byName = Map.groupBy(affected, ({ name }) => name);
   return layers.map(renameState).map((version) => ({
     ...version,
@@ -202,18 +202,18 @@ export function endVersions(
   }));
 }
 
-export const isPromoted = ({ state, repeats }: Version) => state === 'promoted' && !repeats;
+export const isPromoted = ({ state, repeats }: LayerVersion) => state === 'promoted' && !repeats;
 
 /** 1.0.0-rc.3 had a state of its own for a broken text in `config/NAME`. */
-export const renameState = (version: Version): Version =>
+export const renameState = (version: LayerVersion): LayerVersion =>
   (version.state as string) === 'invalid' ? { ...version, state: 'refused' } : version;
 
 /** Returns `undefined` for a deletion. */
-export const ifExists = (version: Version | undefined) => (version?.deleted ? undefined : version);
+export const ifExists = (version: LayerVersion | undefined) => (version?.deleted ? undefined : version);
 
 /** Returns the `fallback` of a version that follows `previous`. Deletions and repetitions of a text are no targets of a rollback. */
 export function findFallback(
-  previous: Version | undefined,
+  previous: LayerVersion | undefined,
   sourceHash: string | undefined,
 ): number | undefined {
   return previous?.deleted || previous?.sourceHash === sourceHash ? previous?.fallback : previous?.version;

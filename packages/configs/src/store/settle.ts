@@ -6,9 +6,10 @@ import { isDefaultLayer, type LayerId, toLayerId, toLayerKey } from './layer-id.
 import { alone, cut, type OwnStore, toPlainKey, type Unit } from './own-store.ts';
 import {
   decodeRecord,
-  type Head,
   ifExists,
   isPromoted,
+  type LayerHead,
+  type LayerVersion,
   OWN_REVISION,
   put,
   putRecord,
@@ -18,10 +19,9 @@ import {
   toLiveKey,
   toTextsPrefix,
   toVersionKey,
-  type Version,
 } from './records.ts';
 import type { ConfigTable } from './table.ts';
-import type { Text, Texts } from './texts.ts';
+import type { ConfigText, Texts } from './texts.ts';
 
 /** The bounds of a layer's history. The current version and the target of a rollback stay in any case. */
 export const HISTORY = { versions: 100, bytes: 16 * 1024 * 1024, bytesOnceDeleted: 1024 * 1024 };
@@ -33,31 +33,34 @@ type Parts = { readonly store: OwnStore; readonly table: ConfigTable; readonly t
 
 /** What the settling of one layer depends on. */
 type Facts = {
-  readonly head: Head;
+  readonly head: LayerHead;
   /** The ended versions, the oldest first. */
-  readonly ended: readonly Version[];
+  readonly ended: readonly LayerVersion[];
   /** The stored versions, if some of them may have to go. */
-  readonly history: readonly Version[] | undefined;
+  readonly history: readonly LayerVersion[] | undefined;
   /** The key `config/NAME`, if it exists and may have to be written. */
   readonly plain: KeyValue | undefined;
   /** The text of the version that will be current, if the key may have to be written and that is no secret. */
-  readonly text: Text | undefined;
+  readonly text: ConfigText | undefined;
 };
 
 /** Yields the writes for some layers at a time. */
-export async function* planSettling(parts: Parts, versions: readonly Version[]): AsyncGenerator<Unit[]> {
+export async function* planSettling(parts: Parts, versions: readonly LayerVersion[]): AsyncGenerator<Unit[]> {
   const byLayer = Map.groupBy(versions, toLayerKey);
   for (const some of cut([...byLayer.values()], LAYERS.planned))
     yield (await gatherFacts(parts, some)).flatMap(settleLayer);
 }
 
-export function decodeHistory(kvs: readonly KeyValue[]): Version[] {
-  return kvs.flatMap(({ value }) => decodeRecord<Version>(value) ?? []).map(renameState);
+export function decodeHistory(kvs: readonly KeyValue[]): LayerVersion[] {
+  return kvs.flatMap(({ value }) => decodeRecord<LayerVersion>(value) ?? []).map(renameState);
 }
 
-async function gatherFacts({ store, table, texts }: Parts, layers: readonly Version[][]): Promise<Facts[]> {
+async function gatherFacts(
+  { store, table, texts }: Parts,
+  layers: readonly LayerVersion[][],
+): Promise<Facts[]> {
   const known = layers.map((versions) => {
-    const id = versions[0] as Version;
+    const id = versions[0] as LayerVersion;
     const head = table.getHead(id);
     const ended = versions.toSorted((a, b) => a.version - b.version);
     return { head: head ?? createHead(id), ended };
@@ -96,16 +99,17 @@ async function gatherFacts({ store, table, texts }: Parts, layers: readonly Vers
   );
 }
 
-function createHead(id: LayerId): Head {
+function createHead(id: LayerId): LayerHead {
   return { ...toLayerId(id), last: 0, kept: { count: 0, bytes: 0 }, keyRevision: 0, seenRevision: 0 };
 }
 
-const findCurrent = (head: Head, ended: readonly Version[]) => ended.findLast(isPromoted) ?? head.current;
+const findCurrent = (head: LayerHead, ended: readonly LayerVersion[]) =>
+  ended.findLast(isPromoted) ?? head.current;
 
 /** A promotion writes the key. What was found in the key stays there, unless it is refused as a copy or is a secret. */
-function writesKey(head: Head, ended: readonly Version[]): boolean {
+function writesKey(head: LayerHead, ended: readonly LayerVersion[]): boolean {
   const hasCopy = ifExists(findCurrent(head, ended)) !== undefined;
-  const isDue = (version: Version) =>
+  const isDue = (version: LayerVersion) =>
     version.revision === undefined
       ? isPromoted(version)
       : version.secret || (hasCopy && version.state === 'refused');
@@ -113,19 +117,20 @@ function writesKey(head: Head, ended: readonly Version[]): boolean {
 }
 
 /** Whether a key's value is this text or its JSON. A pipe from `ctl get` adds a line break, which does not count. */
-export function holdsText(value: Uint8Array, { source, json }: Text): boolean {
+export function holdsText(value: Uint8Array, { source, json }: ConfigText): boolean {
   const bytes = (text: string) => utf8(text.trimEnd());
   const end = value.findLastIndex((byte) => !WHITE_SPACE.includes(byte)) + 1;
   return [source, json].some((text) => equalBytes(bytes(text), value.subarray(0, end)));
 }
 
-const sumBytes = (versions: readonly Version[]) => versions.reduce((sum, { bytes = 0 }) => sum + bytes, 0);
+const sumBytes = (versions: readonly LayerVersion[]) =>
+  versions.reduce((sum, { bytes = 0 }) => sum + bytes, 0);
 
 /** Only a client's deletion frees room. */
-const getBytesMax = (current: Version | undefined) =>
+const getBytesMax = (current: LayerVersion | undefined) =>
   current?.deleted && current.revision === undefined ? HISTORY.bytesOnceDeleted : HISTORY.bytes;
 
-function mayOutgrow(head: Head, ended: readonly Version[]): boolean {
+function mayOutgrow(head: LayerHead, ended: readonly LayerVersion[]): boolean {
   const { kept, current } = head;
   const bytesMax = getBytesMax(findCurrent(head, ended));
   const isLarge = kept.count + ended.length > HISTORY.versions || kept.bytes + sumBytes(ended) > bytesMax;
@@ -135,7 +140,7 @@ function mayOutgrow(head: Head, ended: readonly Version[]): boolean {
 function settleLayer(facts: Facts): Unit[] {
   const head = facts.ended.reduce(advanceHead, facts.head);
   const added = facts.ended.filter(({ repeats }) => !repeats);
-  const isAdded = ({ version }: Version) => added.some((other) => other.version === version);
+  const isAdded = ({ version }: LayerVersion) => added.some((other) => other.version === version);
 
   const stored = facts.history?.filter((version) => !isAdded(version));
   const before = stored ? { count: stored.length, bytes: sumBytes(stored) } : facts.head.kept;
@@ -154,7 +159,7 @@ function settleLayer(facts: Facts): Unit[] {
   ];
 }
 
-function advanceHead(head: Head, ended: Version): Head {
+function advanceHead(head: LayerHead, ended: LayerVersion): LayerHead {
   const { fields: _fields, services: _services, ...current } = ended;
   const { version, revision, sequence, sourceHash } = ended;
   const isFound = revision !== undefined;
@@ -169,11 +174,11 @@ function advanceHead(head: Head, ended: Version): Head {
 }
 
 /** Chooses the versions that a history has no room for. `all` has the oldest first. */
-function findSurplus(all: readonly Version[], current: Version | undefined): Version[] {
-  const isCurrent = ({ version }: Version) => version === current?.version;
+function findSurplus(all: readonly LayerVersion[], current: LayerVersion | undefined): LayerVersion[] {
+  const isCurrent = ({ version }: LayerVersion) => version === current?.version;
   if (current?.purges) return all.filter(({ version }) => version < current.version);
   if (current?.secret) {
-    const isKept = (version: Version) =>
+    const isKept = (version: LayerVersion) =>
       version.secret && (version.version === current.before || version === all.at(-1));
     return all.filter((version) => !isCurrent(version) && !isKept(version));
   }
@@ -192,7 +197,7 @@ function findSurplus(all: readonly Version[], current: Version | undefined): Ver
   return surplus;
 }
 
-export function removeVersion(version: Version, head: Head): RequestOp[] {
+export function removeVersion(version: LayerVersion, head: LayerHead): RequestOp[] {
   return [
     remove({ key: toVersionKey(version, version.version) }),
     ...(version.textId ? [remove(toSpan(toTextsPrefix(version.textId)))] : []),
@@ -201,10 +206,10 @@ export function removeVersion(version: Version, head: Head): RequestOp[] {
 }
 
 /** Earlier releases have copied each version to this key. */
-const toFormerCopyKey = ({ name, version }: Version) => utf8(`${configVersionsPrefix(name)}${version}`);
+const toFormerCopyKey = ({ name, version }: LayerVersion) => utf8(`${configVersionsPrefix(name)}${version}`);
 
 /** `config/NAME` is written only together with its head, which tells that write from anybody else's. */
-function putHead(settled: Head, { head: before, plain, ended, text }: Facts): Unit {
+function putHead(settled: LayerHead, { head: before, plain, ended, text }: Facts): Unit {
   const headKey = toLiveKey('heads', toLayerKey(settled));
   if (!writesKey(before, ended)) return alone(putRecord(headKey, settled));
 

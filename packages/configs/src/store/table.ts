@@ -1,21 +1,31 @@
 import { toSpan, Waiters } from '@muster/base';
 import { formatEpoch, KvError } from '@muster/contract';
 import type { ResponseHeader, WatchBatch } from '@muster/kv';
-import { listKeys, type Position, Reflector } from '@muster/registry';
+import { listKeys, Reflector, type StorePosition } from '@muster/registry';
 import { follow } from './follow.ts';
-import { type LayerId, listLayers, type Selection, toLayerKey } from './layer-id.ts';
+import { type LayerId, type LayerSelection, listLayers, toLayerKey } from './layer-id.ts';
 import { LiveRecords, type News } from './live-records.ts';
 import type { OwnStore } from './own-store.ts';
-import { type Change, type Head, ifExists, LIVE_PREFIX, MARKER_KEY, type Version } from './records.ts';
+import {
+  type ChangeRecord,
+  ifExists,
+  type LayerHead,
+  type LayerVersion,
+  LIVE_PREFIX,
+  MARKER_KEY,
+} from './records.ts';
 
 const SYNC_MS = 10_000;
 /** A member's watch advances without a response when other keys change. */
 const POLL_MS = 50;
 
-const candidates = new WeakMap<readonly Version[], ReadonlyMap<string, Version>>();
+const candidates = new WeakMap<readonly LayerVersion[], ReadonlyMap<string, LayerVersion>>();
 
 /** Returns the version that a change has for a layer. */
-export function findCandidate({ layers }: Pick<Change, 'layers'>, id: LayerId): Version | undefined {
+export function findCandidate(
+  { layers }: Pick<ChangeRecord, 'layers'>,
+  id: LayerId,
+): LayerVersion | undefined {
   const byKey = candidates.getOrInsertComputed(
     layers,
     () => new Map(layers.map((version) => [toLayerKey(version), version])),
@@ -24,7 +34,7 @@ export function findCandidate({ layers }: Pick<Change, 'layers'>, id: LayerId): 
 }
 
 /** Returns whether a change is no longer as it was seen. A fuse moves it without a new `modRevision`. */
-export function hasMoved(table: Pick<ConfigTable, 'getChange'>, seen: Change): boolean {
+export function hasMoved(table: Pick<ConfigTable, 'getChange'>, seen: ChangeRecord): boolean {
   const latest = table.getChange(seen.id);
   if (latest?.modRevision !== seen.modRevision) return true;
   return latest.progress.state !== seen.progress.state || latest.progress.done !== seen.progress.done;
@@ -96,16 +106,16 @@ export class ConfigTable {
   }
 
   /** Returns the promoted version of a layer that exists. */
-  getCurrent(id: LayerId): Version | undefined {
+  getCurrent(id: LayerId): LayerVersion | undefined {
     return ifExists(this.getPromoted(id));
   }
 
   /** Works like `getCurrent`, but also returns a deletion. */
-  getPromoted(id: LayerId): Version | undefined {
+  getPromoted(id: LayerId): LayerVersion | undefined {
     return this.records.getPromoted(id);
   }
 
-  getHead(id: LayerId): Head | undefined {
+  getHead(id: LayerId): LayerHead | undefined {
     return this.records.getLayer(id)?.head;
   }
 
@@ -115,12 +125,12 @@ export class ConfigTable {
   }
 
   /** Lists the promoted versions of a name's layers in all namespaces. */
-  listVersions(name: string): Version[] {
+  listVersions(name: string): LayerVersion[] {
     return this.records.listPromoted(name).filter(({ deleted }) => !deleted);
   }
 
   /** Lists the versions that open changes have for a name's layers. */
-  listCandidates(name: string): Version[] {
+  listCandidates(name: string): LayerVersion[] {
     return [...(this.records.names.get(name)?.values() ?? [])].flatMap(({ latest }) => {
       const isOpen = latest && this.records.findOpen(latest.version)?.id === latest.id;
       return isOpen ? latest.version : [];
@@ -134,7 +144,7 @@ export class ConfigTable {
 
   /** A name is a secret from the offer that marks it until all its layers are deleted. */
   isSecret(name: string): boolean {
-    const isMarked = ({ secret }: Version) => secret === true;
+    const isMarked = ({ secret }: LayerVersion) => secret === true;
     return this.listVersions(name).some(isMarked) || this.listCandidates(name).some(isMarked);
   }
 
@@ -144,38 +154,38 @@ export class ConfigTable {
   }
 
   /** Lists the versions that a reader's value is merged from, the lowest first. With `change`, that is the value after its promotion. */
-  select(selection: Selection, change?: Pick<Change, 'layers'>): Version[] {
+  select(selection: LayerSelection, change?: Pick<ChangeRecord, 'layers'>): LayerVersion[] {
     return listLayers(selection).flatMap(
       (id) => ifExists((change && findCandidate(change, id)) ?? this.getPromoted(id)) ?? [],
     );
   }
 
-  getChange(id: string): Change | undefined {
+  getChange(id: string): ChangeRecord | undefined {
     return this.records.changes.get(id);
   }
 
   /** Lists the changes that are kept, the oldest first. */
-  listChanges(): Change[] {
+  listChanges(): ChangeRecord[] {
     return [...this.records.changes.values()].sort(byOrder);
   }
 
   /** Lists the changes that are not done, the oldest first. */
-  listPending(): Change[] {
+  listPending(): ChangeRecord[] {
     return [...this.records.pending.values()].sort(byOrder);
   }
 
   /** Returns the change of a layer that is offered or on trial. There is at most one. */
-  findOpen(id: LayerId): Change | undefined {
+  findOpen(id: LayerId): ChangeRecord | undefined {
     return this.records.findOpen(id);
   }
 
   /** Returns a layer's latest change, if it is still kept. */
-  findLatest(id: LayerId): Change | undefined {
+  findLatest(id: LayerId): ChangeRecord | undefined {
     return this.getChange(this.records.getLayer(id)?.latest?.id ?? '');
   }
 
   /** Works like `findLatest`, but leaves out a change that is done if 1.0.0-rc.3 has adopted a later write of the key. */
-  findNewest(id: LayerId): Change | undefined {
+  findNewest(id: LayerId): ChangeRecord | undefined {
     const change = this.findLatest(id);
     const version = change && findCandidate(change, id)?.version;
     const isOvertaken = change?.progress.done && (this.getPromoted(id)?.version ?? 0) > (version ?? 0);
@@ -212,7 +222,7 @@ export class ConfigTable {
     return () => void this.#interrupted.delete(listener);
   }
 
-  async #list(): Promise<Position> {
+  async #list(): Promise<StorePosition> {
     const { kvs, ...position } = await listKeys(this.#store.session, { span: toSpan(LIVE_PREFIX) }, SYNC_MS);
     const records = new LiveRecords();
     for (const [at, kv] of kvs.entries()) {
@@ -272,4 +282,4 @@ export class ConfigTable {
   }
 }
 
-const byOrder = (a: Change, b: Change) => a.order - b.order;
+const byOrder = (a: ChangeRecord, b: ChangeRecord) => a.order - b.order;

@@ -3,16 +3,16 @@ import { SizedCache, toSpan } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { KeyValue, RequestOp } from '@muster/kv';
 import type { SecretKeys } from '@muster/registry';
-import { hasDocuments, type Layer } from '../values/index.ts';
-import { joinChunks, listChunks, putText, type Text } from './chunks.ts';
+import { hasDocuments, type LayerSource } from '../values/index.ts';
+import { type ConfigText, joinChunks, listChunks, putText } from './chunks.ts';
 import { describeLayer } from './layer-id.ts';
 import type { OwnStore } from './own-store.ts';
-import { toTextsPrefix, type Version } from './records.ts';
+import { type LayerVersion, toTextsPrefix } from './records.ts';
 
-export type { Text };
+export type { ConfigText };
 
 /** `label` is what a message calls the layer. */
-type LoadedLayer = Layer & { readonly label: string };
+type LoadedLayer = LayerSource & { readonly label: string };
 
 const CACHE_CHARS = 32 * 1024 * 1024;
 /** The bounds of one read. */
@@ -20,15 +20,15 @@ const BATCH = { texts: 100, bytes: 2 * 1024 * 1024 };
 /** An entry of a cache takes about this much besides its texts. */
 export const ENTRY_CHARS = 200;
 
-type Load = { readonly version: Version; readonly loaded: PromiseWithResolvers<Text> };
+type Load = { readonly version: LayerVersion; readonly loaded: PromiseWithResolvers<ConfigText> };
 
-export const measureText = ({ source, json }: Text): number =>
+export const measureText = ({ source, json }: ConfigText): number =>
   Buffer.byteLength(source) + (json === source ? 0 : Buffer.byteLength(json));
 
 export class Texts {
   readonly #store: OwnStore;
   readonly #keys: SecretKeys;
-  readonly #cache = new SizedCache<Text>(CACHE_CHARS);
+  readonly #cache = new SizedCache<ConfigText>(CACHE_CHARS);
   /** The texts that are being read or wait for it, by their ids. */
   readonly #loads = new Map<string, Load>();
 
@@ -38,33 +38,33 @@ export class Texts {
   }
 
   /** Rejects with READ_OVERTAKEN if the version has been dropped from its history, and with NOT_CAPABLE if this server cannot decrypt it. */
-  load(version: Version): Text | Promise<Text> {
+  load(version: LayerVersion): ConfigText | Promise<ConfigText> {
     const textId = version.textId as string;
     const known = this.#cache.get(textId) ?? this.#loads.get(textId)?.loaded.promise;
     if (known) return known;
 
-    const loaded = Promise.withResolvers<Text>();
+    const loaded = Promise.withResolvers<ConfigText>();
     this.#loads.set(textId, { version, loaded });
     if (this.#loads.size === 1) queueMicrotask(() => void this.#readWaiting());
     return loaded.promise;
   }
 
   /** Resolves with `undefined` for a deletion, and for no version. */
-  async loadJson(version: Version | undefined): Promise<string | undefined> {
+  async loadJson(version: LayerVersion | undefined): Promise<string | undefined> {
     return version?.hash === undefined ? undefined : (await this.load(version)).json;
   }
 
   /** Resolves with the layers that versions stand for, without deletions. `drafted` has texts that are not yet stored, by their ids. */
   loadStack(
-    versions: readonly (Version | undefined)[],
-    drafted?: ReadonlyMap<string, Text>,
+    versions: readonly (LayerVersion | undefined)[],
+    drafted?: ReadonlyMap<string, ConfigText>,
   ): Promise<LoadedLayer[]> {
-    const load = async (version: Version): Promise<LoadedLayer> => {
+    const load = async (version: LayerVersion): Promise<LoadedLayer> => {
       const { source, json } = drafted?.get(version.textId as string) ?? (await this.load(version));
       return { format: version.format ?? 'json', source, json, label: describeLayer(version) };
     };
     return Promise.all(
-      versions.filter((version): version is Version => version?.hash !== undefined).map(load),
+      versions.filter((version): version is LayerVersion => version?.hash !== undefined).map(load),
     );
   }
 
@@ -76,17 +76,20 @@ export class Texts {
   }
 
   /** Resolves with the puts of the texts that these versions have in `drafted`. Those of secrets are encrypted, or it rejects. */
-  async planPuts(versions: readonly Version[], drafted: ReadonlyMap<string, Text>): Promise<RequestOp[]> {
+  async planPuts(
+    versions: readonly LayerVersion[],
+    drafted: ReadonlyMap<string, ConfigText>,
+  ): Promise<RequestOp[]> {
     const written = versions.filter(({ textId = '' }) => drafted.has(textId));
     const encrypt = written.some(({ secret }) => secret) ? await this.#keys.getEncrypt() : undefined;
     return written.flatMap((version) => {
-      const text = drafted.get(version.textId as string) as Text;
+      const text = drafted.get(version.textId as string) as ConfigText;
       this.#remember(version.textId as string, text);
       return putText(version, text, encrypt);
     });
   }
 
-  #remember(textId: string, text: Text): void {
+  #remember(textId: string, text: ConfigText): void {
     const chars = text.source.length + (text.json === text.source ? 0 : text.json.length);
     this.#cache.set(textId, text, ENTRY_CHARS + chars);
   }
@@ -127,7 +130,7 @@ export class Texts {
     }
   }
 
-  #decode(version: Version, kvs: readonly KeyValue[]): Text {
+  #decode(version: LayerVersion, kvs: readonly KeyValue[]): ConfigText {
     const what = `version ${version.version} of ${describeLayer(version)}`;
     const text = joinChunks(listChunks(version, kvs), ({ kv, isEncrypted, context }) =>
       isEncrypted ? this.#keys.decrypt(kv.value, context, what) : kv.value,

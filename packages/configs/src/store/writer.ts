@@ -6,16 +6,16 @@ import { backoffDelayMs, sleep, toSpan } from '@muster/base';
 import { formatEpoch, ifModRevision, KvError } from '@muster/contract';
 import type { Compare, RequestOp, ResponseHeader } from '@muster/kv';
 import { endProgress } from '../progress/plan.ts';
-import { isOpen, type Progress } from '../progress/progress.ts';
+import { type ChangeProgress, isOpen } from '../progress/progress.ts';
 import { listFusesFor, putFuses, removeFuses, toFuseKey } from './fuses.ts';
 import type { LayerId } from './layer-id.ts';
 import { alone, measure, type OwnStore, pack, type Unit } from './own-store.ts';
 import {
-  type Change,
+  type ChangeOutcome,
+  type ChangeRecord,
   endVersions,
   MARKER_KEY,
   type Marker,
-  type Outcome,
   type Proposal,
   putRecord,
   remove,
@@ -25,7 +25,7 @@ import {
 } from './records.ts';
 import { planSettling } from './settle.ts';
 import { type ConfigTable, hasMoved } from './table.ts';
-import type { Text, Texts } from './texts.ts';
+import type { ConfigText, Texts } from './texts.ts';
 
 /** The newest changes that are done are kept up to these bounds. One transaction drops only a few. */
 const KEPT = { changes: 1000, bytes: 16 * 1024 * 1024, droppedAtOnce: 5 };
@@ -42,21 +42,21 @@ const BACKOFF = { firstMs: 2, maxMs: 50 };
 const SKIPPED_NUMBERS = { atLeast: 1000, perSecond: 10 };
 
 /** A change that is about to be written. */
-export type Draft = {
+export type ChangeDraft = {
   readonly proposal: Proposal;
   /** The texts of its versions, by their ids. */
-  readonly texts: ReadonlyMap<string, Text>;
+  readonly texts: ReadonlyMap<string, ConfigText>;
   /** What the servers have found in keys has none, because its versions have ended already. */
-  readonly progress?: Progress | undefined;
+  readonly progress?: ChangeProgress | undefined;
   /** The open changes that it ends. */
-  readonly replaced: readonly Change[];
+  readonly replaced: readonly ChangeRecord[];
 };
 
-type Move = { readonly change: Change; readonly progress: Progress };
+type Move = { readonly change: ChangeRecord; readonly progress: ChangeProgress };
 
 /** What one attempt writes. */
 type Write = {
-  readonly draft?: Draft;
+  readonly draft?: ChangeDraft;
   readonly moves?: readonly Move[];
   readonly ops?: readonly RequestOp[];
 };
@@ -92,14 +92,14 @@ export class ConfigWriter {
    * Writes the change that `plan` returns, if any. `plan` runs on a current table, and again whenever another server was faster.
    * If it then returns a draft with the same id, the texts are not written again.
    */
-  async propose(plan: () => Promise<Draft | undefined>): Promise<void> {
+  async propose(plan: () => Promise<ChangeDraft | undefined>): Promise<void> {
     await this.#write(async () => {
       const draft = await plan();
       if (!draft) return undefined;
 
       const reason = `replaced by the change ${draft.proposal.id}`;
       const wallMs = this.#parts.store.clock.wallMs();
-      const end = (change: Change) => ({
+      const end = (change: ChangeRecord) => ({
         change,
         progress: endProgress(change.progress, 'replaced', reason, wallMs),
       });
@@ -111,7 +111,7 @@ export class ConfigWriter {
    * Writes a change's progress. If that ends the change, its versions end in the same revision, and with `promoted` all of them
    * become current. Resolves with false if the change has moved since it was read. Even a full store lets a change be stopped, and be done.
    */
-  async advance(change: Change, progress: Progress): Promise<boolean> {
+  async advance(change: ChangeRecord, progress: ChangeProgress): Promise<boolean> {
     const { store, table } = this.#parts;
     try {
       return await this.#write(async () =>
@@ -146,7 +146,7 @@ export class ConfigWriter {
   }
 
   /** Lets the readers at all servers check a draft. If `endDryRun` never follows, it is discarded like any staged texts. */
-  async beginDryRun(draft: Draft): Promise<void> {
+  async beginDryRun(draft: ChangeDraft): Promise<void> {
     const { id, layers } = draft.proposal;
     const record = requireFit(putRecord(toLiveKey('staging', id), { layers }), draft.proposal);
     await this.#stage(id, await this.#putTexts(draft), new Set());
@@ -261,7 +261,7 @@ export class ConfigWriter {
     return (await this.#send({ ...attempt, marker }, whole)) !== undefined;
   }
 
-  async #putTexts({ proposal, texts }: Draft): Promise<Unit[]> {
+  async #putTexts({ proposal, texts }: ChangeDraft): Promise<Unit[]> {
     return (await this.#parts.texts.planPuts(proposal.layers, texts)).map(alone);
   }
 
@@ -316,11 +316,11 @@ export class ConfigWriter {
     return succeeded ? header.revision : undefined;
   }
 
-  #dropOldChanges(draft: Draft | undefined): RequestOp[] {
+  #dropOldChanges(draft: ChangeDraft | undefined): RequestOp[] {
     if (!draft?.progress) return [];
 
     const { table } = this.#parts;
-    const getBytes = ({ id }: Change) => table.records.proposals.get(id)?.bytes ?? 0;
+    const getBytes = ({ id }: ChangeRecord) => table.records.proposals.get(id)?.bytes ?? 0;
     const done = table.listChanges().filter(({ progress }) => progress.done);
     let bytes = done.reduce((sum, change) => sum + getBytes(change), 0);
     const dropped = done.slice(0, KEPT.droppedAtOnce).filter((change, at) => {
@@ -337,9 +337,11 @@ export class ConfigWriter {
 
 const ifPresent = (key: Uint8Array): Compare => ({ ...ifModRevision(key, 0), result: 'greater' });
 
-function planRewrite(change: Change): Write {
+function planRewrite(change: ChangeRecord): Write {
   return {
-    moves: [{ change: { ...change, progress: change.outdated as Progress }, progress: change.progress }],
+    moves: [
+      { change: { ...change, progress: change.outdated as ChangeProgress }, progress: change.progress },
+    ],
   };
 }
 
@@ -364,7 +366,7 @@ function requireFit(record: RequestOp, { layers }: Proposal): RequestOp {
   throw new KvError('PAYLOAD_TOO_LARGE', { detail });
 }
 
-function putProposal({ proposal, progress }: Draft): RequestOp[] {
+function putProposal({ proposal, progress }: ChangeDraft): RequestOp[] {
   const { id } = proposal;
   const record = putRecord(toLiveKey('changes', id), { ...proposal, ...(progress && { hasFuses: true }) });
   requireFit(record, proposal);
@@ -375,8 +377,8 @@ function putProposal({ proposal, progress }: Draft): RequestOp[] {
 function listEnds(
   { draft, moves = [] }: Write,
   sequence: number,
-): { proposal: Proposal; outcome: Outcome }[] {
-  const toEnd = (proposal: Proposal, progress: Progress | undefined) => {
+): { proposal: Proposal; outcome: ChangeOutcome }[] {
+  const toEnd = (proposal: Proposal, progress: ChangeProgress | undefined) => {
     const { state = 'promoted', reason, affected } = progress ?? {};
     return { proposal, outcome: { id: proposal.id, state, reason, affected, sequence } };
   };

@@ -10,18 +10,18 @@ import {
   readWithShell,
   toLayer,
 } from '../../test/promise.ts';
-import { deliver, type Target } from './deliver.ts';
+import { type DeliveryFormat, deliver } from './deliver.ts';
 import { closeYaml } from './formats/edit-yaml.ts';
 import { parseConfig } from './parse.ts';
 
 type Written = readonly [ConfigFormat, string];
 
-async function get(target: Target | undefined, ...texts: Written[]) {
+async function get(target: DeliveryFormat | undefined, ...texts: Written[]) {
   const layers = await Promise.all(texts.map(([format, text]) => toLayer(format, text)));
   return JSON.parse(await deliver(layers, target));
 }
 
-const merge = (format: Exclude<Target, 'variables'>, ...texts: string[]) =>
+const merge = (format: Exclude<DeliveryFormat, 'variables'>, ...texts: string[]) =>
   get(format, ...texts.map((text) => [format, text] as const));
 
 test('a layer changes only what it names, for the readers that Node and sh have', async () => {

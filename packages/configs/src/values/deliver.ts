@@ -6,13 +6,13 @@ import { type FileFormat, writeFile } from './formats/write.ts';
 import { isContinued } from './formats/write-properties.ts';
 import { mergeLayers, mergeNodes } from './layers.ts';
 import { encodeDelivery } from './syntax/limits.ts';
-import { ConfigMistake } from './syntax/mistake.ts';
+import { ConfigTextError } from './syntax/mistake.ts';
 import { normalizeText } from './syntax/splices.ts';
-import { type Node, toNode } from './syntax/syntax.ts';
+import { type SyntaxNode, toNode } from './syntax/syntax.ts';
 import { readTree } from './syntax/tree.ts';
 
 /** A stored text. */
-export type Layer = {
+export type LayerSource = {
   readonly format: ConfigFormat;
   /** The text as it was written. */
   readonly source: string;
@@ -21,10 +21,13 @@ export type Layer = {
 };
 
 /** Without one, a reader gets JSON. */
-export type Target = FileFormat | 'variables';
+export type DeliveryFormat = FileFormat | 'variables';
 
 /** A layer that has been read. JSON and plain texts have only their values. */
-type ReadLayer = Layer & { readonly roots: readonly [Node, ...Node[]]; readonly opened?: OpenText };
+type ReadLayer = LayerSource & {
+  readonly roots: readonly [SyntaxNode, ...SyntaxNode[]];
+  readonly opened?: OpenText;
+};
 
 /** In Spring Boot, a document with such a name holds only for a profile or a platform. */
 const CONDITION = 'spring.config.activate.';
@@ -33,25 +36,25 @@ export const SEVERAL_DOCUMENTS =
   'a layer has several documents, so there is no one value and there are no variables: deliver it as a .yaml or .properties file, or read its source';
 
 /** Whether a layer has several documents, and so no one value. */
-export function hasDocuments({ format, source, json }: Layer): boolean {
+export function hasDocuments({ format, source, json }: LayerSource): boolean {
   const mayHave = (format === 'yaml' || format === 'properties') && json.startsWith('"');
   return mayHave && /[\r\n]/.test(source) && json === JSON.stringify(source);
 }
 
 /**
  * Returns JSON: the merged value, a string with a file's content, or the list of variables. There must be at least one layer, and the
- * lowest comes first. Rejects with a `ConfigMistake` if the layers cannot be had in this way.
+ * lowest comes first. Rejects with a `ConfigTextError` if the layers cannot be had in this way.
  */
-export async function deliver(stack: readonly Layer[], target?: Target): Promise<string> {
+export async function deliver(stack: readonly LayerSource[], target?: DeliveryFormat): Promise<string> {
   const layers = dropCovered(stack);
-  const top = layers.at(-1) as Layer;
+  const top = layers.at(-1) as LayerSource;
   if (top.format === 'binary' && target === 'variables')
-    throw new ConfigMistake('a binary file has no variables: deliver it as a file');
+    throw new ConfigTextError('a binary file has no variables: deliver it as a file');
   if (top.format === 'binary') return top.json;
   if (layers.length === 1 && top.format === target) return JSON.stringify(top.source);
 
   const holdsDocuments = target === 'yaml' || target === 'properties';
-  if (!holdsDocuments && layers.some(hasDocuments)) throw new ConfigMistake(SEVERAL_DOCUMENTS);
+  if (!holdsDocuments && layers.some(hasDocuments)) throw new ConfigTextError(SEVERAL_DOCUMENTS);
   if (target === undefined) return mergeLayers(layers.map(({ json }) => json));
   if (target !== 'variables' && /^\s*"/.test(top.json) && !hasDocuments(top)) return top.json;
 
@@ -68,14 +71,14 @@ export async function deliver(stack: readonly Layer[], target?: Target): Promise
 }
 
 /** A binary file, or a value that is no object, replaces all beneath it, and any layer above replaces it. */
-function dropCovered(layers: readonly Layer[]): readonly Layer[] {
+function dropCovered(layers: readonly LayerSource[]): readonly LayerSource[] {
   const last = layers.findLastIndex(
     (layer) => layer.format === 'binary' || (!/^\s*\{/.test(layer.json) && !hasDocuments(layer)),
   );
   return layers.slice(Math.min(last + 1, layers.length - 1));
 }
 
-async function readLayer(layer: Layer, rank: number, holdsDocuments: boolean): Promise<ReadLayer> {
+async function readLayer(layer: LayerSource, rank: number, holdsDocuments: boolean): Promise<ReadLayer> {
   const { format, source, json } = layer;
   const opened = isFileFormat(format) ? await openText(format, source, rank) : undefined;
   // 1.0.0-rc.3 has stored one value for a `.properties` with several documents.
@@ -86,7 +89,7 @@ async function readLayer(layer: Layer, rank: number, holdsDocuments: boolean): P
   return { ...layer, roots: [first.node, ...others.map(({ node }) => node)], opened };
 }
 
-function isConditional(node: Node, name = ''): boolean {
+function isConditional(node: SyntaxNode, name = ''): boolean {
   if (name.startsWith(CONDITION)) return true;
   if (node.kind !== 'map' || !CONDITION.startsWith(name)) return false;
   return [...node.fields].some(([step, field]) => isConditional(field.node, `${name}${step}.`));

@@ -1,5 +1,11 @@
 export { extendPath } from '@muster/contract';
-export { deliver, hasDocuments, type Layer, SEVERAL_DOCUMENTS, type Target } from './deliver.ts';
+export {
+  type DeliveryFormat,
+  deliver,
+  hasDocuments,
+  type LayerSource,
+  SEVERAL_DOCUMENTS,
+} from './deliver.ts';
 export {
   areValuesEqual,
   hideValues,
@@ -16,4 +22,4 @@ export { checkPlainJson, parseConfig } from './parse.ts';
 export { type FieldEdit, patchText } from './patch.ts';
 export { checkStacks, type StackedLayer } from './stacks.ts';
 export { CONFIG_BYTES_MAX } from './syntax/limits.ts';
-export { ConfigMistake, HIDDEN_NAME, hideNames } from './syntax/mistake.ts';
+export { ConfigTextError, HIDDEN_NAME, hideNames } from './syntax/mistake.ts';

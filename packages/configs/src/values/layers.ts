@@ -1,7 +1,7 @@
 /** Layers come with the lowest first. Objects merge by name, and everything else is replaced, also by `null`. */
 import { extendPath } from '@muster/contract';
 import { findListName } from './syntax/flat.ts';
-import type { Field, Node, Step } from './syntax/syntax.ts';
+import type { PathStep, SyntaxField, SyntaxNode } from './syntax/syntax.ts';
 import { readTree, type Tree, writeTree } from './syntax/tree.ts';
 
 type Origin = {
@@ -24,14 +24,14 @@ export function mergeLayers(layers: readonly string[]): string {
 }
 
 /** Merges at least one syntax tree, as `mergeLayers` merges their values. */
-export function mergeNodes(layers: readonly Node[]): Node {
+export function mergeNodes(layers: readonly SyntaxNode[]): SyntaxNode {
   return layers.reduce((lower, upper) => overlay(lower, upper, true));
 }
 
-function overlay(lower: Node, upper: Node, isRoot = false): Node {
+function overlay(lower: SyntaxNode, upper: SyntaxNode, isRoot = false): SyntaxNode {
   if (lower.kind !== 'map' || upper.kind !== 'map') return upper;
 
-  const fields = new Map<Step, Field>(lower.fields);
+  const fields = new Map<PathStep, SyntaxField>(lower.fields);
   if (isRoot) dropReplacedItems(fields, upper.fields);
   for (const [name, field] of upper.fields) {
     const under = fields.get(name);
@@ -42,7 +42,7 @@ function overlay(lower: Node, upper: Node, isRoot = false): Node {
 }
 
 /** Names at the top such as `hosts[0]` and `hosts[1]` are one list, which a layer replaces as a whole. */
-function dropReplacedItems<Name extends Step>(
+function dropReplacedItems<Name extends PathStep>(
   lower: Map<Name, unknown>,
   upper: ReadonlyMap<Name, unknown>,
 ): void {

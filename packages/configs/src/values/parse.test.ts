@@ -119,7 +119,11 @@ const MISTAKES: readonly (readonly [ConfigFormat, text: string, cause: RegExp])[
 
 test('a mistake has its line and its cause, and quotes no value', async () => {
   for (const [format, text, cause] of MISTAKES) {
-    await assert.rejects(parseConfig(format, text), { name: 'ConfigMistake', line: 2, message: cause }, text);
+    await assert.rejects(
+      parseConfig(format, text),
+      { name: 'ConfigTextError', line: 2, message: cause },
+      text,
+    );
     await assert.rejects(parseConfig(format, text), { message: /^line 2: (?!.*hunter2).*$/ }, text);
   }
 });
@@ -136,7 +140,7 @@ test('an empty text and a merge conflict are refused in every format', async () 
 
 test('a direct write must be plain JSON without a repeated name', () => {
   for (const text of ['{"a":1,}', '1 // c', '{"a":1,"a":2}', 'on', '', '01'])
-    assert.throws(() => checkPlainJson(text), { name: 'ConfigMistake' }, text);
+    assert.throws(() => checkPlainJson(text), { name: 'ConfigTextError' }, text);
 });
 
 test('900 kB with 20,000 names fit in every format', async () => {

@@ -4,7 +4,7 @@ import { isFileFormat, openText } from './formats/formats.ts';
 import { parseJson } from './formats/parse-json.ts';
 import type { FileFormat } from './formats/write.ts';
 import { checkTextSize, checkTree, checkValueSize } from './syntax/limits.ts';
-import { ConfigMistake, refuseAt } from './syntax/mistake.ts';
+import { ConfigTextError, refuseAt } from './syntax/mistake.ts';
 import { normalizeText } from './syntax/splices.ts';
 import { toTree } from './syntax/syntax.ts';
 import { type Tree, writeTree } from './syntax/tree.ts';
@@ -14,7 +14,7 @@ const CONFLICT_MARKER = /(?<![^\r\n\ufeff])(?:<{7}|>{7})(?: |\r|\n|$)/;
 
 /**
  * Checks a new text, and returns its value as JSON. Plain JSON is returned as it is. A text with several documents has no one value,
- * and gives a string as a `text` does. Rejects with a `ConfigMistake`.
+ * and gives a string as a `text` does. Rejects with a `ConfigTextError`.
  */
 export async function parseConfig(format: ConfigFormat, text: string): Promise<string> {
   checkText(text);
@@ -28,7 +28,7 @@ function checkText(text: string): void {
   if (!text.isWellFormed())
     refuseAt(text, text.search(/\p{Cs}/u), 'a character is only half of a surrogate pair');
   if (text.trim() === '')
-    throw new ConfigMistake(
+    throw new ConfigTextError(
       'the text is empty, which would erase all its values: delete the layer if you mean that',
     );
 
@@ -58,7 +58,7 @@ async function parseDocuments(format: FileFormat, text: string): Promise<Tree[]>
   return (await openText(format, text, 0)).documents.map(({ node }) => toTree(node));
 }
 
-/** Checks what was written directly into a key, whose size the store has limited. Returns it without a byte order mark, or throws a `ConfigMistake`. */
+/** Checks what was written directly into a key, whose size the store has limited. Returns it without a byte order mark, or throws a `ConfigTextError`. */
 export function checkPlainJson(text: string): string {
   const json = dropByteOrderMark(text);
   checkTree(parseJson(json, { isPlain: true }), Number.POSITIVE_INFINITY);

@@ -85,7 +85,7 @@ test('a patch that cannot be made names its cause', async () => {
     ['yaml', 'a: 1\n---\na: 2', 'a=3', /several documents/],
     ['text', 'a: 1', 'a=2', /has no fields/],
   ] as const)
-    await assert.rejects(patch(format, source, edit), { name: 'ConfigMistake', message });
+    await assert.rejects(patch(format, source, edit), { name: 'ConfigTextError', message });
 });
 
 for (const [format, draw] of [

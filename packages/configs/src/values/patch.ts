@@ -5,8 +5,15 @@ import { type EditableFormat, isFileFormat, openText } from './formats/formats.t
 import { parseConfig } from './parse.ts';
 import { findListName } from './syntax/flat.ts';
 import { checkTextSize, DEPTH_MAX, TOO_DEEP } from './syntax/limits.ts';
-import { ConfigMistake, describeField } from './syntax/mistake.ts';
-import { type Collection, type Field, isNull, type Node, type Step, toNode } from './syntax/syntax.ts';
+import { ConfigTextError, describeField } from './syntax/mistake.ts';
+import {
+  type CollectionNode,
+  isNull,
+  type PathStep,
+  type SyntaxField,
+  type SyntaxNode,
+  toNode,
+} from './syntax/syntax.ts';
 import { readTree } from './syntax/tree.ts';
 
 export type FieldEdit = {
@@ -23,21 +30,21 @@ const STEP = /(?:^|(?<!^)\.)([^.[\]]+)|\[(\d+)\]|\[("(?:[^"\\\p{Cc}]|\\["\\/bfnr
 /** A value in a `.env` that shells and the dotenv libraries read alike. */
 const ENV_SPELLING = /^(?:"[^"]*"|'[^']*'|(?:[\w.,:/@%+-]|\$\{\w+\})*)$/;
 
-/** Returns the text with the edits, which may begin as an empty one. All else stays as it was written. Rejects with a `ConfigMistake`. */
+/** Returns the text with the edits, which may begin as an empty one. All else stays as it was written. Rejects with a `ConfigTextError`. */
 export async function patchText(
   format: ConfigFormat,
   source: string,
   edits: readonly FieldEdit[],
 ): Promise<string> {
   if (format !== 'json' && !isFileFormat(format))
-    throw new ConfigMistake(
+    throw new ConfigTextError(
       `a ${format === 'text' ? 'plain text' : 'binary file'} has no fields: publish it as a whole`,
     );
 
   const opened = await openText(format, format === 'json' && source.trim() === '' ? '{}\n' : source, 0);
   const [{ node: original }, ...others] = opened.documents;
   if (others.length > 0)
-    throw new ConfigMistake(
+    throw new ConfigTextError(
       'the text has several documents, so a path names no one field: publish it as a whole',
     );
 
@@ -48,16 +55,16 @@ export async function patchText(
     const isItem = format === 'properties' && steps.some((step) => typeof step === 'number');
     const value = await readValue(format, edit, isItem ? 0 : 1);
     const isFlat = format === 'properties' || format === 'env';
-    root = isFlat ? setFlat(root as Collection, steps, value) : setNested(root, '', steps, value);
+    root = isFlat ? setFlat(root as CollectionNode, steps, value) : setNested(root, '', steps, value);
   }
   return root === original ? source : opened.rewrite(root, [original]);
 }
 
-function parsePath(path: string): Step[] {
+function parsePath(path: string): PathStep[] {
   const matches = [...path.matchAll(STEP)];
   if (path === '' || matches.map(([written]) => written).join('') !== path)
-    throw new ConfigMistake('expected a path such as limits.rate, hosts[0] or labels["a.b"]');
-  if (matches.length > DEPTH_MAX) throw new ConfigMistake(TOO_DEEP);
+    throw new ConfigTextError('expected a path such as limits.rate, hosts[0] or labels["a.b"]');
+  if (matches.length > DEPTH_MAX) throw new ConfigTextError(TOO_DEEP);
   return matches.map(([, name, index, quoted]) => name ?? (quoted ? JSON.parse(quoted) : Number(index)));
 }
 
@@ -65,7 +72,7 @@ async function readValue(
   format: EditableFormat,
   { path, value, isJson }: FieldEdit,
   rank: number,
-): Promise<Node | undefined> {
+): Promise<SyntaxNode | undefined> {
   if (value === undefined) return undefined;
   checkTextSize(value);
 
@@ -76,26 +83,34 @@ async function readValue(
     return toNode(value, origin);
 
   const spelled = await (format === 'json' ? readJson() : readSpelled(format, value, rank)).catch((error) => {
-    if (!(error instanceof ConfigMistake)) throw error;
+    if (!(error instanceof ConfigTextError)) throw error;
   });
   if (spelled) return spelled;
   if (!/^[[{]/.test(value)) return toNode(value, origin);
-  throw new ConfigMistake(
+  throw new ConfigTextError(
     `the value for ${describeField(path)} is no list or object in ${format.toUpperCase()}: mend it, or put it in quotes`,
   );
 }
 
 /** Returns `undefined` unless all of the text is one value. So `#fff` is a string, and no comment. */
-async function readSpelled(format: EditableFormat, value: string, rank: number): Promise<Node | undefined> {
+async function readSpelled(
+  format: EditableFormat,
+  value: string,
+  rank: number,
+): Promise<SyntaxNode | undefined> {
   const line = `v${format === 'yaml' ? ': ' : '='}${value}`;
   await parseConfig(format, line);
   const { text, documents } = await openText(format, line, rank);
-  const { node, place } = (documents[0].node as Collection).fields.get('v') as Field;
+  const { node, place } = (documents[0].node as CollectionNode).fields.get('v') as SyntaxField;
   const isWhole = place?.end === text.length && value === value.trim() && !/^[|>&]/.test(value);
   return isWhole ? node : undefined;
 }
 
-function setFlat(root: Collection, steps: readonly Step[], value: Node | undefined): Collection {
+function setFlat(
+  root: CollectionNode,
+  steps: readonly PathStep[],
+  value: SyntaxNode | undefined,
+): CollectionNode {
   const written = steps
     .map((step, at) => (typeof step === 'number' ? `[${step}]` : at > 0 ? `.${step}` : step))
     .join('');
@@ -110,19 +125,24 @@ function setFlat(root: Collection, steps: readonly Step[], value: Node | undefin
   return replaceField({ ...root, fields }, name, value);
 }
 
-function setNested(node: Node, path: string, steps: readonly Step[], value: Node | undefined): Node {
+function setNested(
+  node: SyntaxNode,
+  path: string,
+  steps: readonly PathStep[],
+  value: SyntaxNode | undefined,
+): SyntaxNode {
   const { step, rest } = chooseStep(node, steps);
   const inner = node.kind === 'scalar' ? undefined : node.fields.get(step)?.node;
   if (value === undefined && inner === undefined) return node;
 
   const kind = typeof step === 'number' ? 'list' : 'map';
-  const parent: Node = isNull(node) ? { kind, origin: node.origin, fields: new Map() } : node;
+  const parent: SyntaxNode = isNull(node) ? { kind, origin: node.origin, fields: new Map() } : node;
   if (parent.kind !== kind)
-    throw new ConfigMistake(
+    throw new ConfigTextError(
       `${describeField(path)} is no ${kind === 'map' ? 'object' : 'list'}, so nothing can be set within it`,
     );
   if (typeof step === 'number' && step > parent.fields.size)
-    throw new ConfigMistake(
+    throw new ConfigTextError(
       `${describeField(path)} has ${parent.fields.size} items, so the next is [${parent.fields.size}]`,
     );
 
@@ -132,14 +152,17 @@ function setNested(node: Node, path: string, steps: readonly Step[], value: Node
 }
 
 /** A text may spell several steps as one name, as in `logging.level.root: INFO`. The name that it has is used. */
-function chooseStep(node: Node, steps: readonly Step[]): { step: Step; rest: readonly Step[] } {
+function chooseStep(
+  node: SyntaxNode,
+  steps: readonly PathStep[],
+): { step: PathStep; rest: readonly PathStep[] } {
   const choices = steps.map((step, at) => ({
     step: at === 0 ? step : steps.slice(0, at + 1).join('.'),
     rest: steps.slice(at + 1),
   }));
   const known = choices.filter(({ step }) => node.kind !== 'scalar' && node.fields.has(step));
   const leadsOn = ({ step, rest }: (typeof choices)[number]) =>
-    hasPath((node as Collection).fields.get(step)?.node as Node, rest);
+    hasPath((node as CollectionNode).fields.get(step)?.node as SyntaxNode, rest);
   return (
     (known.length > 1 ? known.find(leadsOn) : undefined) ??
     known.at(-1) ??
@@ -147,12 +170,12 @@ function chooseStep(node: Node, steps: readonly Step[]): { step: Step; rest: rea
   );
 }
 
-function hasPath(node: Node | undefined, [step, ...rest]: readonly Step[]): boolean {
+function hasPath(node: SyntaxNode | undefined, [step, ...rest]: readonly PathStep[]): boolean {
   if (node === undefined || step === undefined) return node !== undefined;
   return node.kind !== 'scalar' && hasPath(node.fields.get(step)?.node, rest);
 }
 
-function replaceField(parent: Collection, step: Step, node: Node | undefined): Collection {
+function replaceField(parent: CollectionNode, step: PathStep, node: SyntaxNode | undefined): CollectionNode {
   const fields = new Map(parent.fields);
   if (node) fields.set(step, { origin: parent.origin, ...fields.get(step), node });
   else fields.delete(step);

@@ -1,13 +1,13 @@
 /** Finds the layers that would not do what their authors mean, once they lie on top of each other. */
 import { extendPath } from '@muster/contract';
-import { hasDocuments, type Layer, type Target } from './deliver.ts';
+import { type DeliveryFormat, hasDocuments, type LayerSource } from './deliver.ts';
 import { openText } from './formats/formats.ts';
 import { findListName } from './syntax/flat.ts';
-import { ConfigMistake, describeField } from './syntax/mistake.ts';
-import { isNull, type Node, type Step } from './syntax/syntax.ts';
+import { ConfigTextError, describeField } from './syntax/mistake.ts';
+import { isNull, type PathStep, type SyntaxNode } from './syntax/syntax.ts';
 import { readTree, type Tree } from './syntax/tree.ts';
 
-export type StackedLayer = Layer & {
+export type StackedLayer = LayerSource & {
   /** What a message calls it. */
   readonly label: string;
   /** Whether it is being published. Two layers that are both in use stay as they are. */
@@ -34,11 +34,11 @@ type Outline = {
 
 /**
  * Each stack begins with its lowest layer, and stacks may share layers. In a flat `target`, a path has one name however it is spelled.
- * Rejects with a `ConfigMistake`.
+ * Rejects with a `ConfigTextError`.
  */
 export async function checkStacks(
   stacks: readonly (readonly StackedLayer[])[],
-  target?: Target,
+  target?: DeliveryFormat,
 ): Promise<void> {
   const isFlat = target === 'variables' || target === 'env' || target === 'properties';
   const outlines = new Map<StackedLayer, Outline>();
@@ -82,7 +82,7 @@ function listSpellings(root: Tree): Map<string, Spelling> {
   return spellings;
 }
 
-function listBlanks(node: Node, steps: readonly Step[]): string[][] {
+function listBlanks(node: SyntaxNode, steps: readonly PathStep[]): string[][] {
   if (node.kind === 'scalar') return isNull(node) && node.text === '' ? [steps.map(String)] : [];
   if (node.kind === 'list') return [];
   return [...node.fields].flatMap(([name, field]) => listBlanks(field.node, [...steps, name]));
@@ -96,7 +96,7 @@ function checkSpellings(lower: Outline, upper: Outline): void {
 
     const areUnlikeLists = under.kind !== over.kind && under.kind !== 'other' && over.kind !== 'other';
     if (under.stem === over.stem && !areUnlikeLists) continue;
-    throw new ConfigMistake(
+    throw new ConfigTextError(
       `${describeField(over.path)} of ${upper.label} would not replace ${describeField(under.path)} of ${lower.label}, because one name is flat and the other is nested: spell them alike`,
     );
   }
@@ -111,7 +111,7 @@ function checkBlanks(lower: Outline, upper: Outline): void {
     const size = under instanceof Map ? under.size : Array.isArray(under) ? under.length : 0;
     if (size === 0) continue;
 
-    throw new ConfigMistake(
+    throw new ConfigTextError(
       `${describeField(names.reduce(extendPath, ''))} of ${upper.label} has no value, which would erase all that ${lower.label} has there: remove its line, or write null`,
     );
   }

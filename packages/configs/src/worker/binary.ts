@@ -1,5 +1,5 @@
 import { encodeBinaryValue } from '@muster/contract';
-import { ConfigMistake } from '../values/syntax/mistake.ts';
+import { ConfigTextError } from '../values/syntax/mistake.ts';
 import { hashSource, hashValue } from './hashes.ts';
 
 /** In base64, this still fits into one request to the store. */
@@ -17,11 +17,11 @@ export function toBinaryContent(bytes: Uint8Array) {
   } as const;
 }
 
-/** Works like `toBinaryContent` for a client's file, and throws a `ConfigMistake`. */
+/** Works like `toBinaryContent` for a client's file, and throws a `ConfigTextError`. */
 export function parseBinary(bytes: Uint8Array) {
-  if (bytes.length === 0) throw new ConfigMistake('the file is empty');
+  if (bytes.length === 0) throw new ConfigTextError('the file is empty');
   if (bytes.length > BINARY_BYTES_MAX)
-    throw new ConfigMistake(
+    throw new ConfigTextError(
       `a binary configuration may have ${BINARY_BYTES_MAX} bytes, and this one has ${bytes.length}`,
     );
   return toBinaryContent(bytes);

@@ -1,17 +1,17 @@
 import { getHeapStatistics } from 'node:v8';
 import { type ClientId, LIMITS, Limiter } from '@muster/admission';
 import type { Clock } from '@muster/base';
-import { type Question, type Tasks, unwrap } from './messages.ts';
+import { type TaskRequest, type Tasks, unwrap } from './messages.ts';
 import { TaskThread, type ThreadLimits } from './task-thread.ts';
 
 /** For whom a task runs: a client's call, or the readers of a configuration. */
-export type Requester = { readonly caller?: ClientId } | { readonly readersOf: string };
+type TaskOwner = { readonly caller?: ClientId } | { readonly readersOf: string };
 
 /** Runs the functions of `TASKS` where they cannot delay Raft or other clients. */
 export interface ConfigWorker {
-  /** Rejects with the task's `ConfigMistake`, or with UNPROCESSABLE if the task takes too much time or memory. */
+  /** Rejects with the task's `ConfigTextError`, or with UNPROCESSABLE if the task takes too much time or memory. */
   run<Task extends keyof Tasks>(
-    requester: Requester,
+    requester: TaskOwner,
     task: Task,
     ...args: Parameters<Tasks[Task]>
   ): Promise<Awaited<ReturnType<Tasks[Task]>>>;
@@ -31,7 +31,7 @@ export function createConfigWorker(clock: Clock): ConfigWorker {
   const tasks = new Limiter(LIMITS.configTasks, clock);
   const merges = new Limiter(LIMITS.configMerges, clock);
 
-  const ask = (requester: Requester, question: Question) => {
+  const ask = (requester: TaskOwner, question: TaskRequest) => {
     if (!('readersOf' in requester))
       return tasks.run(requester.caller ?? { connection: undefined }, () => clients.ask(question), {});
 

@@ -1,6 +1,6 @@
 import { Worker } from 'node:worker_threads';
 import { KvError } from '@muster/contract';
-import type { Answer, Question } from './messages.ts';
+import type { TaskReply, TaskRequest } from './messages.ts';
 
 export type ThreadLimits = {
   /** The CPU time of one task. Elapsed time would let a busy machine refuse a valid text. */
@@ -12,8 +12,8 @@ export type ThreadLimits = {
 };
 
 type Job = {
-  readonly question: Question;
-  readonly answered: PromiseWithResolvers<Answer>;
+  readonly question: TaskRequest;
+  readonly answered: PromiseWithResolvers<TaskReply>;
   /** The thread's CPU time when it was first seen to run this job. */
   startCpuMs?: number;
 };
@@ -35,8 +35,8 @@ export class TaskThread {
   }
 
   /** Rejects with UNPROCESSABLE if the task exceeds a limit. */
-  ask(question: Question): Promise<Answer> {
-    const answered = Promise.withResolvers<Answer>();
+  ask(question: TaskRequest): Promise<TaskReply> {
+    const answered = Promise.withResolvers<TaskReply>();
     this.#send({ question, answered });
     return answered.promise;
   }
@@ -59,7 +59,7 @@ export class TaskThread {
       stdout: true,
       stderr: true,
     });
-    worker.on('message', (answer: Answer) => {
+    worker.on('message', (answer: TaskReply) => {
       if (worker !== this.#worker) return;
       this.#answeredAtMs = performance.now();
       this.#jobs.shift()?.answered.resolve(answer);

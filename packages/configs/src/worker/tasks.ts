@@ -4,7 +4,13 @@
  */
 import { orElse, runSteps } from '@muster/base';
 import { type ConfigFormat, parseJsonBody } from '@muster/contract';
-import { checkStacks, deliver, parseConfig, type StackedLayer, type Target } from '../values/index.ts';
+import {
+  checkStacks,
+  type DeliveryFormat,
+  deliver,
+  parseConfig,
+  type StackedLayer,
+} from '../values/index.ts';
 import { parseBinary } from './binary.ts';
 import { changesNoField, compare, findOrigins, sampleOverrides, summarize } from './comparisons.ts';
 import { hashSource, hashValue } from './hashes.ts';
@@ -34,7 +40,7 @@ async function parse(format: ConfigFormat, source: string) {
 }
 
 /** With a `target`, the value is a string with a file's content, or a list of variables. */
-async function merge(layers: readonly StackedLayer[], target: Target | undefined) {
+async function merge(layers: readonly StackedLayer[], target: DeliveryFormat | undefined) {
   await checkStacks([layers], target);
   const json = await deliver(layers, target);
   return { json, hash: hashValue(json) };

@@ -5,12 +5,12 @@ import { MemoryBudget } from '@muster/admission';
 import { RealClock } from '../../../../test/support/real-clock.ts';
 import { until } from '../../../../test/support/until.ts';
 import { Bodies } from '../../../adapters/src/consul/bodies.ts';
-import { checks, type View } from '../../../adapters/src/consul/views.ts';
+import { type ConsulView, checks } from '../../../adapters/src/consul/views.ts';
 import { startConsul } from './harness.ts';
 
 /** Returns a view that notes each service that it encodes. */
-function noting(encoded: string[], view = checks({})): View {
-  const texts: View['texts'] = (service, seen) => {
+function noting(encoded: string[], view = checks({})): ConsulView {
+  const texts: ConsulView['texts'] = (service, seen) => {
     encoded.push(service.summary.value.name);
     return view.texts(service, seen);
   };

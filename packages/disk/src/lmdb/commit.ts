@@ -1,16 +1,20 @@
 /** Commits a layer of changes to LMDB, together with its tag. */
 import { mark } from '@muster/base';
 import type { KeyFilter } from './key-filter.ts';
-import type { Layer } from './overlay.ts';
+import type { WriteSet } from './overlay.ts';
 import { putRecord, putTag } from './records.ts';
-import { type Environment, ensureRoom } from './schema.ts';
+import { ensureRoom, type LmdbEnvironment } from './schema.ts';
 
 /** A layer this large contains one huge unit and is written in slices: 600,000 changes take a second. */
 export const SLICED_CHANGES_MIN = 10_000;
 const SLICE_CHANGES = 1000;
 
 /** Writes a layer as one LMDB transaction, and adds its keys to `filter`. Resolves when it is on disk. */
-export async function writeLayer(environment: Environment, layer: Layer, filter: KeyFilter): Promise<void> {
+export async function writeLayer(
+  environment: LmdbEnvironment,
+  layer: WriteSet,
+  filter: KeyFilter,
+): Promise<void> {
   // LMDB copies on write, so allow a leaf and a branch page for each change.
   await ensureRoom(environment.path, 2 * layer.bytes, 2 * layer.changes);
   const steps = putLayer(environment, layer, filter);
@@ -18,7 +22,7 @@ export async function writeLayer(environment: Environment, layer: Layer, filter:
   else await inTransaction(environment, () => [...steps]);
 }
 
-function* putLayer(environment: Environment, layer: Layer, filter: KeyFilter): Generator<undefined> {
+function* putLayer(environment: LmdbEnvironment, layer: WriteSet, filter: KeyFilter): Generator<undefined> {
   let puts = 0;
   for (const [number, database] of environment.tables.entries()) {
     const table = layer.table(number);
@@ -37,7 +41,7 @@ function* putLayer(environment: Environment, layer: Layer, filter: KeyFilter): G
  * Like `inTransaction`, but yields to the event loop between steps. It uses a child transaction, which lmdb aborts if a
  * step throws.
  */
-async function inLongTransaction({ root }: Environment, steps: Iterator<undefined>): Promise<void> {
+async function inLongTransaction({ root }: LmdbEnvironment, steps: Iterator<undefined>): Promise<void> {
   mark('disk: layer-written-in-slices');
   const { env } = root as unknown as { readonly env: { writeTxn: unknown } };
   await settled(
@@ -54,7 +58,7 @@ async function inLongTransaction({ root }: Environment, steps: Iterator<undefine
 }
 
 /** Resolves when what `write` puts is on disk. */
-export function inTransaction({ root }: Environment, write: () => void): Promise<void> {
+export function inTransaction({ root }: LmdbEnvironment, write: () => void): Promise<void> {
   return settled(root.batch(write));
 }
 

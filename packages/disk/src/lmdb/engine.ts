@@ -7,14 +7,14 @@ import { deleteLong, getLong, isLong, iterateWithLong, putLong } from './long-ke
 import { copyWithChecksums } from './migration.ts';
 import { putTag, type ReadTransaction } from './records.ts';
 import {
-  type Environment,
   type FileOptions,
   FORMAT_VERSION,
+  type LmdbEnvironment,
   LOCK_SUFFIX,
   openEnvironment,
   tableNumber,
 } from './schema.ts';
-import { closedError, Store, type StoreOptions } from './store.ts';
+import { closedError, type LmdbStoreOptions, Store } from './store.ts';
 import { LmdbView } from './view.ts';
 
 export const DATA_FILE = 'data.mdb';
@@ -29,7 +29,7 @@ const VIEW_WAITERS_MAX = 1000;
 
 type ViewDone = (error: Error | undefined, view: EngineView | undefined) => void;
 
-export type OpenEngineOptions = StoreOptions & Pick<FileOptions, 'mapBytes'>;
+export type OpenEngineOptions = LmdbStoreOptions & Pick<FileOptions, 'mapBytes'>;
 
 /** Engine on LMDB: see `Engine` in @muster/kv. Writes become durable in the background. */
 export class LmdbEngine implements Engine {
@@ -45,7 +45,7 @@ export class LmdbEngine implements Engine {
   #viewWaiters: ViewDone[] = [];
   #closed = false;
   /** Replaced environments, each with the function that closes it once no view reads it any more. */
-  readonly #retired = new Map<Environment, () => void>();
+  readonly #retired = new Map<LmdbEnvironment, () => void>();
 
   constructor(directory: string, options: OpenEngineOptions = {}) {
     this.directory = directory;
@@ -176,14 +176,14 @@ export class LmdbEngine implements Engine {
   }
 
   /** Closes an environment that was replaced, once no view reads it any more. */
-  retire(environment: Environment): Promise<void> {
+  retire(environment: LmdbEnvironment): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#retired.set(environment, () => environment.root.close().then(resolve, reject));
       this.#closeRetired(environment);
     });
   }
 
-  #closeRetired(environment: Environment): void {
+  #closeRetired(environment: LmdbEnvironment): void {
     const close = this.#retired.get(environment);
     if (close === undefined) return;
     if ([...this.#views].some((view) => view.environment === environment)) {
@@ -196,7 +196,7 @@ export class LmdbEngine implements Engine {
 }
 
 /** Opens the data file, after creating or migrating it if necessary. */
-function openDataFile(directory: string, options: FileOptions): Environment {
+function openDataFile(directory: string, options: FileOptions): LmdbEnvironment {
   const path = `${directory}/${DATA_FILE}`;
   removeInstallation(directory);
   if (!existsSync(path)) buildDataFile(directory, options);
@@ -215,9 +215,9 @@ function openDataFile(directory: string, options: FileOptions): Environment {
  * a new file, and cannot open a file that has only some of them. The file gets the records of `old`, which is closed, and
  * which a crash or an error leaves as it was.
  */
-function buildDataFile(directory: string, options: FileOptions, old?: Environment): void {
+function buildDataFile(directory: string, options: FileOptions, old?: LmdbEnvironment): void {
   const path = `${directory}/${INSTALL_FILE}`;
-  let built: Environment | undefined;
+  let built: LmdbEnvironment | undefined;
   try {
     try {
       const target = openEnvironment(path, options);

@@ -4,7 +4,7 @@
  */
 import { keyAfter } from '@muster/base';
 import { hashKey, type RecordReader } from './records.ts';
-import type { Environment, StoreDatabase, StoreKey } from './schema.ts';
+import type { LmdbEnvironment, StoreDatabase, StoreKey } from './schema.ts';
 
 /** With a byte for each key, a full filter passes 3 % of the absent keys on to be verified. */
 const PROBES = 3;
@@ -25,7 +25,7 @@ export class KeyFilter {
   #next: Uint8Array | undefined = new Uint8Array(0);
 
   /** From now on, `add` must get every key that is committed to the table. */
-  constructor({ tables }: Environment, table: number, capacityMin = CAPACITY_MIN) {
+  constructor({ tables }: LmdbEnvironment, table: number, capacityMin = CAPACITY_MIN) {
     const { entryCount } = (tables[table] as StoreDatabase).getStats() as { readonly entryCount: number };
     const capacity = Math.max(capacityMin, 2 ** Math.ceil(Math.log2(2 * entryCount)));
     this.table = table;

@@ -2,7 +2,7 @@
 import { statfsSync } from 'node:fs';
 import { DataDamaged } from './damage.ts';
 import { putRecord, TAG_KEY } from './records.ts';
-import { checkRoom, type Environment, fileBytes, NUMBER_BYTES, SYSTEM } from './schema.ts';
+import { checkRoom, fileBytes, type LmdbEnvironment, NUMBER_BYTES, SYSTEM } from './schema.ts';
 
 /** A transaction ends at this size, which bounds the memory of a migration. */
 const BATCH_BYTES = 4 * 1024 * 1024;
@@ -13,7 +13,7 @@ const ROOM_FACTOR = 4;
 
 type OldRecord = { readonly table: number; readonly key: Uint8Array; readonly value: Uint8Array };
 
-export function copyWithChecksums(old: Environment, target: Environment): void {
+export function copyWithChecksums(old: LmdbEnvironment, target: LmdbEnvironment): void {
   const roomBytes = ROOM_FACTOR * Math.min(BATCH_BYTES, fileBytes(old.path));
   const records = readOldRecords(old);
   try {
@@ -27,7 +27,7 @@ export function copyWithChecksums(old: Environment, target: Environment): void {
 }
 
 /** Returns whether records may be left. */
-function putBatch(target: Environment, records: Iterator<OldRecord>): boolean {
+function putBatch(target: LmdbEnvironment, records: Iterator<OldRecord>): boolean {
   for (let bytes = 0; bytes < BATCH_BYTES;) {
     const next = records.next();
     if (next.done) return false;
@@ -38,7 +38,7 @@ function putBatch(target: Environment, records: Iterator<OldRecord>): boolean {
   return true;
 }
 
-function* readOldRecords({ tables, path }: Environment): Generator<OldRecord> {
+function* readOldRecords({ tables, path }: LmdbEnvironment): Generator<OldRecord> {
   for (const [table, database] of tables.entries()) {
     if (table === SYSTEM) {
       const tag = database.getBinary(TAG_KEY);

@@ -2,19 +2,19 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '@muster/base';
 import BTreeModule from 'sorted-btree';
-import { type Change, Layer } from './overlay.ts';
+import { type OverlayValue, WriteSet } from './overlay.ts';
 
 const keyAt = (index: number): string => String(index).padStart(6, '0');
 
 test('the first read after a long deletion does not sort all its keys', (t) => {
-  const layer = new Layer();
+  const layer = new WriteSet();
   for (let i = 0; i < 20_000; i++) layer.set(0, keyAt(i), null);
   const insertions = t.mock.method(BTreeModule.default.prototype, 'set');
   assert.equal(layer.table(0)?.keys('', undefined, false).next().value, keyAt(0));
   assert.ok(insertions.mock.callCount() <= 1024, `${insertions.mock.callCount()} keys were sorted`);
 });
 
-function assertHolds(layer: Layer, expected: ReadonlyMap<string, Change>, prng: Prng): void {
+function assertHolds(layer: WriteSet, expected: ReadonlyMap<string, OverlayValue>, prng: Prng): void {
   const table = layer.table(0);
   assert.ok(table);
   assert.deepEqual(new Map(table.entries()), expected);
@@ -31,9 +31,9 @@ function assertHolds(layer: Layer, expected: ReadonlyMap<string, Change>, prng: 
 
 test('a large layer of mostly ascending keys reads like a sorted map, also after its open unit is split off', () => {
   const prng = new Prng('overlay');
-  const layer = new Layer();
-  const write = (from: number, to: number): Map<string, Change> => {
-    const written = new Map<string, Change>();
+  const layer = new WriteSet();
+  const write = (from: number, to: number): Map<string, OverlayValue> => {
+    const written = new Map<string, OverlayValue>();
     for (let i = from; i < to; i++) {
       const key = keyAt(i % 5 === 0 ? prng.uint32() % (2 * i + 1) : 2 * i);
       const change = i % 3 === 0 ? null : Uint8Array.from({ length: i % 70 }, (_, at) => i + at);

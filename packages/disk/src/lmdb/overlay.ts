@@ -12,7 +12,7 @@ function order(a: string, b: string): number {
 }
 
 /** null stands for a deletion. */
-export type Change = Uint8Array | null;
+export type OverlayValue = Uint8Array | null;
 type Tree = InstanceType<typeof BTree<string, undefined>>;
 
 /**
@@ -60,15 +60,15 @@ class Packed {
 class Run {
   readonly keys: string[] = [];
   /** `undefined` stands for a change that was undone, and a number for a value in `#packed`. */
-  readonly #changes: (Change | number | undefined)[] = [];
+  readonly #changes: (OverlayValue | number | undefined)[] = [];
   readonly #packed = new Packed();
 
-  changeAt(at: number): Change | undefined {
+  changeAt(at: number): OverlayValue | undefined {
     const change = this.#changes[at];
     return typeof change === 'number' ? this.#packed.get(change) : change;
   }
 
-  setAt(at: number, change: Change | undefined): void {
+  setAt(at: number, change: OverlayValue | undefined): void {
     const isPacked = change && change.length <= PACKED_BYTES_MAX && this.keys.length >= RUN_FROM;
     this.#changes[at] = isPacked ? this.#packed.add(change) : change;
   }
@@ -106,7 +106,7 @@ class Run {
 /** The changes to one table, by binary key. Sorted only as far as someone iterates. */
 class TableLayer {
   /** A key is either here or in `#run`. */
-  readonly #changes = new Map<string, Change>();
+  readonly #changes = new Map<string, OverlayValue>();
   readonly #run = new Run();
   #unsorted: string[] = [];
   /** The highest key that `#changes` has had. */
@@ -114,13 +114,13 @@ class TableLayer {
   #sorted: Tree | undefined;
 
   /** Returns `undefined` if the key has no change. */
-  get(key: string): Change | undefined {
+  get(key: string): OverlayValue | undefined {
     const at = this.#run.indexOf(key);
     if (at >= 0) return this.#run.changeAt(at);
     return key > this.#highest ? undefined : this.#changes.get(key);
   }
 
-  set(key: string, change: Change): void {
+  set(key: string, change: OverlayValue): void {
     const run = this.#run;
     const at = run.firstFrom(key);
     const before = this.#changes.size;
@@ -141,7 +141,7 @@ class TableLayer {
   }
 
   /** Undoes a `set`. `undefined` means that the key had no change before. */
-  restore(key: string, before: Change | undefined): void {
+  restore(key: string, before: OverlayValue | undefined): void {
     const at = this.#run.indexOf(key);
     if (at >= 0) this.#run.setAt(at, before);
     else if (before === undefined) this.#changes.delete(key);
@@ -149,7 +149,7 @@ class TableLayer {
   }
 
   /** Yields every change, in no particular order. */
-  *entries(): Generator<readonly [string, Change]> {
+  *entries(): Generator<readonly [string, OverlayValue]> {
     yield* this.#changes;
     const { keys } = this.#run;
     for (let at = 0; at < keys.length; at++) {
@@ -208,12 +208,12 @@ function* interleaved(
 type OpenChange = {
   readonly number: number;
   readonly key: string;
-  readonly before: Change | undefined;
+  readonly before: OverlayValue | undefined;
   readonly bytes: number;
 };
 
 /** The changes for one LMDB transaction: sealed units, plus the open unit until it is sealed or split off. */
-export class Layer {
+export class WriteSet {
   readonly #tables: (TableLayer | undefined)[] = new Array(TABLE_COUNT).fill(undefined);
   /** An undo log of the open unit, for `splitOpen`. It is kept only if the layer also holds sealed units. */
   #open: OpenChange[] = [];
@@ -234,7 +234,7 @@ export class Layer {
     return this.#hasOpen;
   }
 
-  set(number: number, key: string, change: Change): void {
+  set(number: number, key: string, change: OverlayValue): void {
     let table = this.#tables[number];
     if (!table) {
       table = new TableLayer();
@@ -257,11 +257,11 @@ export class Layer {
   }
 
   /** Takes the open unit out of a layer that holds others, as a layer of its own. */
-  splitOpen(): Layer {
+  splitOpen(): WriteSet {
     if (this.#open.length > 0) mark('disk: open-unit-split-off-a-layer');
-    const open = new Layer();
+    const open = new WriteSet();
     for (const { number, key } of this.#open) {
-      open.set(number, key, this.#tables[number]?.get(key) as Change);
+      open.set(number, key, this.#tables[number]?.get(key) as OverlayValue);
     }
     for (const { number, key, before, bytes } of this.#open.reverse()) {
       this.#tables[number]?.restore(key, before);

@@ -9,8 +9,8 @@ import type { Bounds, TableRow } from '@muster/kv';
 import { DataDamaged, isDamage } from './damage.ts';
 import {
   decodeNumber,
-  type Environment,
   encodeNumber,
+  type LmdbEnvironment,
   STORE_TABLES,
   type StoreDatabase,
   type StoreKey,
@@ -41,20 +41,25 @@ function computeChecksum(table: number, key: StoreKey, value: Uint8Array): numbe
 }
 
 /** Adds a record to the transaction that is being written. */
-export function putRecord({ tables }: Environment, table: number, key: StoreKey, bytes: Uint8Array): void {
+export function putRecord(
+  { tables }: LmdbEnvironment,
+  table: number,
+  key: StoreKey,
+  bytes: Uint8Array,
+): void {
   (tables[table] as StoreDatabase).put(key, { bytes, checksum: computeChecksum(table, key, bytes) });
 }
 
-export function putTag(environment: Environment, tag: number): void {
+export function putTag(environment: LmdbEnvironment, tag: number): void {
   putRecord(environment, SYSTEM, TAG_KEY, encodeNumber(tag));
 }
 
 /** Reads the newest commit, or the one that `transaction` shows. Damage goes to `onDamage`, and is then thrown. */
 export class RecordReader {
-  readonly #environment: Environment;
+  readonly #environment: LmdbEnvironment;
   readonly #at: { readonly transaction: never } | undefined;
 
-  constructor(environment: Environment, transaction?: ReadTransaction) {
+  constructor(environment: LmdbEnvironment, transaction?: ReadTransaction) {
     this.#environment = environment;
     this.#at = transaction && { transaction: transaction as never };
   }

@@ -35,7 +35,7 @@ export type FileOptions = {
   readonly onDamage?: ((error: DataDamaged) => void) | undefined;
 };
 
-export type Environment = Pick<FileOptions, 'onDamage'> & {
+export type LmdbEnvironment = Pick<FileOptions, 'onDamage'> & {
   readonly root: RootDatabase<StoredValue, StoreKey>;
   /** Indexed like `STORE_TABLES`. */
   readonly tables: readonly StoreDatabase[];
@@ -71,7 +71,7 @@ const keyEncoder = {
 export function openEnvironment(
   path: string,
   { mapBytes = MAP_BYTES_DEFAULT, onDamage }: FileOptions = {},
-): Environment {
+): LmdbEnvironment {
   const directory = path.slice(0, path.lastIndexOf('/'));
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   // Only the first opening of a file needs room, and it leaves a lock file behind. Later ones must work on a full disk.
@@ -87,7 +87,7 @@ export function openEnvironment(
   }
 }
 
-function openTables(path: string, mapBytes: number): Environment {
+function openTables(path: string, mapBytes: number): LmdbEnvironment {
   const options = { keyEncoder, encoding: 'binary' as const, encoder: new ValueCodec() };
   const root = open<StoredValue, StoreKey>({
     path,
@@ -118,7 +118,7 @@ function openTables(path: string, mapBytes: number): Environment {
   return { root, tables, path, version };
 }
 
-function countTables(root: Environment['root']): number {
+function countTables(root: LmdbEnvironment['root']): number {
   return (root.getStats() as { readonly entryCount: number }).entryCount;
 }
 
@@ -137,7 +137,7 @@ function readVersion(system: StoreDatabase, path: string): number {
  * A defragmented file has no list of free pages, and lmdb 3.5 is not reliable without one. Any small write creates it, so
  * one is made when such a file is opened.
  */
-function listsFreePages(root: Environment['root']): boolean {
+function listsFreePages(root: LmdbEnvironment['root']): boolean {
   return (root.getStats() as { readonly free: { readonly entryCount: number } }).free.entryCount > 0;
 }
 

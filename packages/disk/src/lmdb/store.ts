@@ -4,9 +4,9 @@ import type { Bounds, TableRow } from '@muster/kv';
 import { isFull, lacksDescriptors } from '../fs/fs.ts';
 import { SLICED_CHANGES_MIN, writeLayer } from './commit.ts';
 import { KeyFilter } from './key-filter.ts';
-import { keyText, Layer, mergeChanges } from './overlay.ts';
+import { keyText, mergeChanges, WriteSet } from './overlay.ts';
 import { type ReadTransaction, RecordReader } from './records.ts';
-import { type Environment, fileBytes, tableNumber } from './schema.ts';
+import { fileBytes, type LmdbEnvironment, tableNumber } from './schema.ts';
 
 /**
  * A layer is closed to further units at this size, and made durable as one transaction. Handing it to LMDB takes about
@@ -75,7 +75,7 @@ export function suggestRemedy(error: unknown): string {
 
 type Waiter = { readonly unit: number; readonly done: (error?: Error) => void };
 
-export type StoreOptions = {
+export type LmdbStoreOptions = {
   readonly flushDelayMs?: number;
   readonly retryDelayMs?: number;
   /** The least number of keys for which the filter of absent keys has room. It is a power of two. */
@@ -91,18 +91,18 @@ export type StoreOptions = {
  * committed one at a time in the background, each as one transaction with whole units and the last unit's tag.
  */
 export class Store {
-  #environment: Environment;
+  #environment: LmdbEnvironment;
   /** During a sliced write transaction, which lmdb would read through, this is pinned to the state before it. */
   #stored: RecordReader;
   /** Has the keys of the table `KEYS` in LMDB. It is only replaced before a commit begins, whose keys it would otherwise miss. */
   #filter: KeyFilter | undefined;
-  readonly #options: StoreOptions;
+  readonly #options: LmdbStoreOptions;
   /** The layer that takes writes. */
-  #current = new Layer();
+  #current = new WriteSet();
   /** The open unit while `suspendUnit` hides it from readers. */
-  #suspended: Layer | undefined;
+  #suspended: WriteSet | undefined;
   /** Layers waiting to be committed, oldest first. The first may be in flight. */
-  #sealed: Layer[] = [];
+  #sealed: WriteSet[] = [];
   #flushedTag: number;
   #sealedTag: number;
   #sealedBytes = 0;
@@ -120,7 +120,7 @@ export class Store {
   #closing: Promise<void> | undefined;
   #onReleased: (() => void) | undefined;
 
-  constructor(environment: Environment, options: StoreOptions = {}) {
+  constructor(environment: LmdbEnvironment, options: LmdbStoreOptions = {}) {
     this.#environment = environment;
     this.#stored = new RecordReader(environment);
     this.#options = options;
@@ -141,7 +141,7 @@ export class Store {
     return this.#failure;
   }
 
-  get environment(): Environment {
+  get environment(): LmdbEnvironment {
     return this.#environment;
   }
 
@@ -172,7 +172,7 @@ export class Store {
     if (layer.tag !== undefined) this.#suspended = layer.splitOpen();
     else {
       this.#suspended = layer;
-      this.#current = new Layer();
+      this.#current = new WriteSet();
     }
   }
 
@@ -255,7 +255,7 @@ export class Store {
    * Ends a `hold`. If a `replacement` is given, its state replaces everything, including unflushed changes, and the old
    * environment is returned for the caller to close.
    */
-  resume(replacement?: Environment): Environment | undefined {
+  resume(replacement?: LmdbEnvironment): LmdbEnvironment | undefined {
     assert(this.#held && !this.#flushing, 'the store is not held');
     this.#held = false;
     if (!replacement) {
@@ -267,7 +267,7 @@ export class Store {
     this.#environment = replacement;
     this.#stored = new RecordReader(replacement);
     this.#filter = undefined;
-    this.#current = new Layer();
+    this.#current = new WriteSet();
     this.#suspended = undefined;
     this.#sealed = [];
     this.#sealedBytes = 0;
@@ -284,7 +284,7 @@ export class Store {
    * Ends a `hold` and switches to another file with the same flushed state. Unflushed changes are kept. Returns the old
    * environment for the caller to close.
    */
-  exchange(replacement: Environment): Environment {
+  exchange(replacement: LmdbEnvironment): LmdbEnvironment {
     assert(this.#held && !this.#flushing, 'the store is not held');
     assert(new RecordReader(replacement).readTag() === this.#flushedTag, 'the replacement has another tag');
     this.#held = false;
@@ -331,7 +331,7 @@ export class Store {
     const change = this.#current.table(table)?.get(text);
     if (change !== undefined) return change;
     for (let i = this.#sealed.length - 1; i >= 0; i--) {
-      const older = (this.#sealed[i] as Layer).table(table)?.get(text);
+      const older = (this.#sealed[i] as WriteSet).table(table)?.get(text);
       if (older !== undefined) return older;
     }
     return undefined;
@@ -375,7 +375,7 @@ export class Store {
   }
 
   /** A large layer is written in slices. Reads between the slices are pinned to LMDB's previous state. */
-  async #write(layer: Layer): Promise<void> {
+  async #write(layer: WriteSet): Promise<void> {
     const environment = this.#environment;
     if (this.#filter?.isFull !== false)
       this.#filter = new KeyFilter(environment, KEYS, this.#options.filterCapacityMin);
@@ -393,7 +393,7 @@ export class Store {
     }
   }
 
-  #flushed(layer: Layer): void {
+  #flushed(layer: WriteSet): void {
     // From now on reads must come from a view of LMDB that has the layer.
     this.#environment.root.resetReadTxn();
     this.#sealed.shift();

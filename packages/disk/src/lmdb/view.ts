@@ -2,12 +2,12 @@ import { mark } from '@muster/base';
 import type { Bounds, EngineView, Table, TableRow } from '@muster/kv';
 import { getLong, isLong, iterateWithLong, type StoreReader } from './long-keys.ts';
 import { type ReadTransaction, RecordReader } from './records.ts';
-import { type Environment, tableNumber } from './schema.ts';
+import { type LmdbEnvironment, tableNumber } from './schema.ts';
 
 /** The state as of one commit to LMDB. While the view is open, freed pages are not reused. */
 export class LmdbView implements EngineView {
   readonly tag: number;
-  readonly environment: Environment;
+  readonly environment: LmdbEnvironment;
   readonly #transaction: ReadTransaction;
   readonly #onClose: () => void;
   readonly #records: RecordReader;
@@ -15,7 +15,7 @@ export class LmdbView implements EngineView {
   #closed = false;
 
   constructor(options: {
-    readonly environment: Environment;
+    readonly environment: LmdbEnvironment;
     readonly transaction: ReadTransaction;
     readonly tag: number;
     readonly onClose: () => void;

@@ -8,7 +8,7 @@
  * The bytes of the blocks together are records: table u8, key length u32, value length u32, key, value; each record
  * lies within one block, tables and keys in order.
  */
-import { Collector, crc32c, mark } from '@muster/base';
+import { ByteCollector, crc32c, mark } from '@muster/base';
 import { readU64, writeU64 } from '../wal/record.ts';
 
 const MAGIC = Buffer.from('MUSTSNAP', 'latin1');
@@ -94,7 +94,7 @@ export type SnapshotRecord = { readonly table: number; readonly key: Uint8Array;
 export class SnapshotParser {
   readonly #name: string;
   /** Input that has not been parsed yet. */
-  readonly #input = new Collector();
+  readonly #input = new ByteCollector();
   #offset = 0;
   #crc: number | undefined;
   #records = 0;

@@ -14,8 +14,8 @@ import { inTransaction } from '../lmdb/commit.ts';
 import { DATA_FILE, INSTALL_FILE, type LmdbEngine } from '../lmdb/engine.ts';
 import { putRecord, putTag, type ReadTransaction, RecordReader } from '../lmdb/records.ts';
 import {
-  type Environment,
   ensureRoom,
+  type LmdbEnvironment,
   LOCK_SUFFIX,
   openEnvironment,
   STORE_TABLES,
@@ -194,7 +194,7 @@ export class DiskSnapshotStore implements SnapshotStore, SnapshotFiles {
   }
 
   /** Returns the environment that was replaced, to be closed. */
-  async #install(name: string): Promise<Environment | undefined> {
+  async #install(name: string): Promise<LmdbEnvironment | undefined> {
     const { directory } = this.#engine;
     const built = `${directory}/${INSTALL_FILE}`;
     await this.#removeFiles(built, built + LOCK_SUFFIX);
@@ -262,11 +262,11 @@ export class DiskSnapshotStore implements SnapshotStore, SnapshotFiles {
    */
   async #replaceData(
     built: string,
-  ): Promise<{ readonly replacement?: Environment; readonly error?: unknown }> {
+  ): Promise<{ readonly replacement?: LmdbEnvironment; readonly error?: unknown }> {
     const { directory } = this.#engine;
     const path = `${directory}/${DATA_FILE}`;
-    let opened: Environment | undefined;
-    let replacement: Environment | undefined;
+    let opened: LmdbEnvironment | undefined;
+    let replacement: LmdbEnvironment | undefined;
     try {
       opened = openEnvironment(built, this.#engine.fileOptions);
       await called((done) => this.#fs.rename(built, path, done));
@@ -288,7 +288,7 @@ export class DiskSnapshotStore implements SnapshotStore, SnapshotFiles {
   /** Reads the snapshot, checks it and writes it to a new data file. */
   async #build(name: string, path: string): Promise<void> {
     const reader = await this.openRead(name);
-    let environment: Environment;
+    let environment: LmdbEnvironment;
     try {
       await ensureRoom(this.#engine.directory, 2 * reader.size);
       environment = openEnvironment(path, this.#engine.fileOptions);
@@ -372,7 +372,7 @@ async function writeSnapshot(temp: TempFile, tag: number, records: RecordReader)
 
 /** Writes one chunk's records as one transaction, which is small enough not to block the event loop. */
 async function putRecords(
-  environment: Environment,
+  environment: LmdbEnvironment,
   name: string,
   records: readonly SnapshotRecord[],
 ): Promise<void> {

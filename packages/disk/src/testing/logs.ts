@@ -1,6 +1,6 @@
 /** Test helpers for a log in memory. */
 import type { Wal, WalBatch, WalContents, WalError } from '@muster/member';
-import type { Entry, HardState } from '@muster/raft';
+import type { HardState, LogEntry } from '@muster/raft';
 import { openWal } from '../wal/open.ts';
 import type { MemoryFs } from './memory-fs.ts';
 
@@ -18,7 +18,7 @@ export const reset = (
   state: HardState,
 ): Promise<WalError | undefined> => new Promise((resolve) => wal.reset(index, term, state, resolve));
 export const close = (wal: Wal): Promise<void> => new Promise((resolve) => wal.close(resolve));
-export const entry = (index: number, term: number, bytes = 20, fill = index): Entry => ({
+export const entry = (index: number, term: number, bytes = 20, fill = index): LogEntry => ({
   index,
   term,
   type: index % 7 === 0 ? 'config' : 'normal',

@@ -10,7 +10,7 @@
 
 import { mark } from '@muster/base';
 import type { WalContents } from '@muster/member';
-import type { Entry, HardState } from '@muster/raft';
+import type { HardState, LogEntry } from '@muster/raft';
 import { called, type Fs, readFile, removeMatching } from '../fs/fs.ts';
 import {
   decodeEntry,
@@ -134,7 +134,7 @@ async function startsOver(fs: Fs, path: string): Promise<boolean> {
 class ReplayState {
   hardState: HardState | undefined;
   compacted: LogPosition = { index: 0, term: 0 };
-  entries: Entry[] = [];
+  entries: LogEntry[] = [];
   /** Term and index before entries[0], as far as known. */
   #base: LogPosition | undefined;
 
@@ -149,7 +149,7 @@ class ReplayState {
   }
 
   /** False when the entry leaves a gap. */
-  append(entry: Entry): boolean {
+  append(entry: LogEntry): boolean {
     if (entry.index > this.lastIndex + 1) return false;
     const first = this.entries[0];
     if (entry.index <= this.lastIndex) mark('disk: replay-replaces-entries');

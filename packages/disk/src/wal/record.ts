@@ -10,7 +10,7 @@
  * before, a frame is only valid at its position.
  */
 import { crc32c } from '@muster/base';
-import type { Entry, HardState } from '@muster/raft';
+import type { HardState, LogEntry } from '@muster/raft';
 
 export const FRAME_HEADER_BYTES = 9;
 const ENTRY_HEADER_BYTES = 16;
@@ -34,7 +34,7 @@ export function frameBytes(payloadBytes: number): number {
 export const ROUND_FRAME_BYTES: number = frameBytes(ROUND_BYTES);
 export const HARD_STATE_FRAME_BYTES: number = frameBytes(24);
 export const COMPACTED_FRAME_BYTES: number = frameBytes(16);
-export function entryFrameBytes(entry: Entry): number {
+export function entryFrameBytes(entry: LogEntry): number {
   return frameBytes(ENTRY_HEADER_BYTES + entry.data.length);
 }
 
@@ -92,7 +92,7 @@ export class FrameEncoder {
     this.#seal(RECORD.compacted, at, 16);
   }
 
-  entry(entry: Entry): void {
+  entry(entry: LogEntry): void {
     const length = ENTRY_HEADER_BYTES + entry.data.length;
     const at = this.#open(length);
     writeU64(this.#buffer, entry.index, at);
@@ -147,7 +147,7 @@ export function decodePosition(source: Buffer, at: number): LogPosition {
 }
 
 /** `data` is a view of `source`, which it keeps alive. */
-export function decodeEntry(source: Buffer, type: Entry['type'], at: number, end: number): Entry {
+export function decodeEntry(source: Buffer, type: LogEntry['type'], at: number, end: number): LogEntry {
   const start = source.byteOffset + at + ENTRY_HEADER_BYTES;
   return {
     index: readU64(source, at),

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { Prng } from '@muster/base';
 import { expectMarks } from '@muster/base/testing';
 import type { WalContents, WalError } from '@muster/member';
-import type { Entry, HardState } from '@muster/raft';
+import type { HardState, LogEntry } from '@muster/raft';
 import { append, close, entry, findFile, names, open, reset, SEGMENT_BYTES, state } from '../testing/logs.ts';
 import { MemoryFs } from '../testing/memory-fs.ts';
 import { openWal } from './open.ts';
@@ -258,7 +258,7 @@ test('damage says file, offset, what was found and what to do', async (t) => {
   );
 });
 
-type Model = { entries: Entry[]; compacted: number; hardState: HardState | undefined };
+type Model = { entries: LogEntry[]; compacted: number; hardState: HardState | undefined };
 
 /** Appends at random; returns the model after each acknowledged step. */
 async function randomLog(fs: MemoryFs, prng: Prng, steps: number): Promise<Model[]> {
@@ -286,7 +286,7 @@ async function randomLog(fs: MemoryFs, prng: Prng, steps: number): Promise<Model
     const newest = model.entries.at(-1);
     if (prng.chance(0.05) && newest && newest.index > lowest + 3) {
       const at = prng.int(lowest, newest.index - 2);
-      wal.release(at, (model.entries.find((e) => e.index === at) as Entry).term);
+      wal.release(at, (model.entries.find((e) => e.index === at) as LogEntry).term);
       model.entries = model.entries.filter((e) => e.index > at);
       model.compacted = at;
     }
@@ -297,7 +297,7 @@ async function randomLog(fs: MemoryFs, prng: Prng, steps: number): Promise<Model
 
 const same = (contents: WalContents, model: Model): boolean => {
   const low = Math.max(contents.compactedIndex, model.compacted);
-  const strip = (entries: readonly Entry[]): string =>
+  const strip = (entries: readonly LogEntry[]): string =>
     entries
       .filter((e) => e.index > low)
       .map((e) => `${e.index}.${e.term}.${e.type}.${Buffer.from(e.data).toString('base64')}`)
@@ -352,7 +352,7 @@ function withoutLastWrite(contents: WalContents, history: readonly Model[]): boo
   if (same(contents, before) || same({ ...contents, hardState: before.hardState }, before)) return true;
   const added = after.entries.filter((e) => !before.entries.includes(e));
   for (let n = 1; n <= added.length; n++) {
-    const first = (added[0] as Entry).index;
+    const first = (added[0] as LogEntry).index;
     const entries = [...before.entries.filter((e) => e.index < first), ...added.slice(0, n)];
     if (same({ ...contents, hardState: undefined }, { ...before, entries, hardState: undefined }))
       return true;

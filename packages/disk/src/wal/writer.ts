@@ -59,7 +59,7 @@ function failureText(directory: string, cause: Error): string {
 }
 
 /** The state of the log as far as it is durable. */
-export type Written = {
+type DurableState = {
   readonly last: LogPosition;
   readonly compacted: LogPosition;
   readonly hardState: HardState | undefined;
@@ -93,7 +93,7 @@ export class WalWriter implements Wal {
   readonly #encoder = new FrameEncoder();
   #current: OpenSegment;
   #segments: SegmentInfo[];
-  #written: Written;
+  #written: DurableState;
   /** Index of the newest entry accepted, written or not. */
   #acceptedIndex: number;
   #queue: Work[] = [];
@@ -118,7 +118,7 @@ export class WalWriter implements Wal {
     start: {
       readonly current: OpenSegment;
       readonly segments: readonly SegmentInfo[];
-      readonly written: Written;
+      readonly written: DurableState;
       readonly round: number;
     },
   ) {

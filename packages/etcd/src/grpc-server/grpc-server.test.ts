@@ -7,7 +7,7 @@ import { gzipSync } from 'node:zlib';
 import { utf8 } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
-import { type CallOptions, type ConcurrencyApi, createConcurrency, type PutRequest } from '@muster/kv';
+import { type ConcurrencyApi, createConcurrency, type EtcdCallOptions, type PutRequest } from '@muster/kv';
 import { NodeClock } from '@muster/process';
 import { StoreApi } from '../../../kv/test/store-api.ts';
 import { exchange, RawCall, type Rig, startGrpc, unary } from '../../test/grpc-harness.ts';
@@ -242,14 +242,14 @@ describe('requests on the wire', () => {
 
 describe('what a call says of itself', () => {
   class Recording extends StoreApi {
-    seen: CallOptions | undefined;
-    override put(request: PutRequest, options?: CallOptions) {
+    seen: EtcdCallOptions | undefined;
+    override put(request: PutRequest, options?: EtcdCallOptions) {
       const { caller: _, ...said } = options ?? {};
       this.seen = said;
       return super.put(request);
     }
   }
-  const CASES: readonly [Record<string, string>, CallOptions][] = [
+  const CASES: readonly [Record<string, string>, EtcdCallOptions][] = [
     [{}, {}],
     [{ token: 'abc.1' }, { token: 'abc.1' }],
     [{ authorization: 'abc.1' }, { token: 'abc.1' }],
@@ -280,7 +280,7 @@ function blocked(): {
 } {
   const aborted = Promise.withResolvers<KvError>();
   const started = Promise.withResolvers<void>();
-  const lock = (_: unknown, options: CallOptions = {}) => {
+  const lock = (_: unknown, options: EtcdCallOptions = {}) => {
     started.resolve();
     return new Promise<never>((_resolve, reject) =>
       options.signal?.addEventListener('abort', () => {

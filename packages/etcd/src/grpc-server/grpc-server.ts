@@ -3,8 +3,8 @@ import { getScheduler, headerCharge, LIMITS, Limiter, MemoryBudget } from '@must
 import type { Clock, Log } from '@muster/base';
 import { EPOCH_METADATA, GrpcCode } from '@muster/contract';
 import type { GrpcHandler } from '@muster/http-server';
-import type { RequestHeaders, ServerConnection, ServerStream } from '@muster/http2';
-import type { CallOptions, ConcurrencyApi, EtcdApi } from '@muster/kv';
+import type { Http2RequestHeaders, ServerConnection, ServerStream } from '@muster/http2';
+import type { ConcurrencyApi, EtcdApi, EtcdCallOptions } from '@muster/kv';
 import { GrpcStatus, toGrpcStatus, tooManyRequests } from '../messages/status.ts';
 import { createRoutes, type StreamRoute, type UnaryRoute } from '../routes.ts';
 import { PROTOBUF_FRAMES } from '../rpc/encoding.ts';
@@ -18,7 +18,7 @@ import { readCallOptions, takesGzip } from './metadata.ts';
 import { refuse } from './reply.ts';
 import type { CallHost } from './server-call.ts';
 import { StreamCall } from './stream-call.ts';
-import { UnaryCall } from './unary-call.ts';
+import { UnaryServerCall } from './unary-call.ts';
 
 /** One method of a gRPC server. A stream's session gets messages without gRPC's prefix, and sends them with it. */
 export type GrpcRoute = UnaryRoute | StreamRoute<Uint8Array, Buffer, StreamMethod>;
@@ -32,12 +32,12 @@ export type GrpcServerOptions = {
   /** Supplies the status for gRPC's health service. Default: serving. */
   readonly health?: HealthSource;
   /** Returns the reason to refuse a call that might come from a web page. Default: none is refused. */
-  readonly refuse?: (headers: RequestHeaders, socket: Socket) => string | undefined;
+  readonly refuse?: (headers: Http2RequestHeaders, socket: Socket) => string | undefined;
   /**
    * Returns false if the client has exceeded its rate limit, or a test that a unary call's request must pass. Default:
    * there is no limit.
    */
-  readonly admit?: (caller: CallOptions, path: string) => boolean | ((request: unknown) => boolean);
+  readonly admit?: (caller: EtcdCallOptions, path: string) => boolean | ((request: unknown) => boolean);
   readonly limits?: Partial<GrpcLimits>;
   /** Accounts for the memory held for clients. Share it with the port. Default: a new budget. */
   readonly budget?: MemoryBudget;
@@ -127,7 +127,7 @@ export class GrpcServer implements GrpcHandler {
       const start = { stream, connection, options, clientVersion, wantsEpoch, gzip: takesGzip(headers) };
       const call =
         route.type === 'unary'
-          ? new UnaryCall(this.#host, route, start)
+          ? new UnaryServerCall(this.#host, route, start)
           : new StreamCall(this.#host, route, start);
       if (this.#closing) call.stop();
     } catch (thrown) {
@@ -135,7 +135,7 @@ export class GrpcServer implements GrpcHandler {
     }
   }
 
-  #admitted(route: GrpcRoute, caller: CallOptions): GrpcRoute {
+  #admitted(route: GrpcRoute, caller: EtcdCallOptions): GrpcRoute {
     const verdict = this.#options.admit?.(caller, route.method.path) ?? true;
     if (verdict === true) return route;
     if (verdict === false || route.type !== 'unary') throw tooManyRequests();

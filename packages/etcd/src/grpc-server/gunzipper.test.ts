@@ -6,7 +6,7 @@ import { utf8 } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { GrpcCode } from '@muster/contract';
 import { exchange, RawCall, startGrpc } from '../../test/grpc-harness.ts';
-import { type Codec, encodeFramed } from '../protobuf/codec.ts';
+import { encodeFramed, type ProtoCodec } from '../protobuf/codec.ts';
 import { METHODS } from '../rpc/methods.ts';
 import { Gunzipper } from './gunzipper.ts';
 
@@ -14,7 +14,7 @@ const GZIP = { 'grpc-encoding': 'gzip' };
 /** An unknown field of 16,384 zeros. */
 const PADDING = Buffer.concat([Buffer.from([0x7a, 0x80, 0x80, 0x01]), Buffer.alloc(16_384)]);
 
-function padded<T>(codec: Codec<T>, value: T): Buffer {
+function padded<T>(codec: ProtoCodec<T>, value: T): Buffer {
   const zipped = gzipSync(Buffer.concat([encodeFramed(codec, value).subarray(5), PADDING]));
   const prefix = Buffer.from([1, 0, 0, 0, 0]);
   prefix.writeUInt32BE(zipped.length, 1);

@@ -2,14 +2,14 @@
 import { GrpcCode } from '@muster/contract';
 import { GrpcStatus } from '../messages/status.ts';
 import { encodeFramed } from '../protobuf/codec.ts';
-import type { Route } from '../routes.ts';
+import type { RpcRoute } from '../routes.ts';
 import { METHODS } from '../rpc/methods.ts';
 import type { CallStream, StreamSession } from '../streams/session.ts';
 
 /** Returns the server's current health. If it throws, the check fails with that error. */
 export type HealthSource = () => 'serving' | 'notServing';
 
-export function healthRoutes(health: HealthSource): Route<Uint8Array, Buffer>[] {
+export function healthRoutes(health: HealthSource): RpcRoute<Uint8Array, Buffer>[] {
   return [
     {
       type: 'unary',

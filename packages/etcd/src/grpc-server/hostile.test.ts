@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
 import { utf8 } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import { NodeClock } from '@muster/process';
 import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../../test/support/http2-frames.ts';
 import { until } from '../../../../test/support/until.ts';
@@ -267,7 +267,7 @@ class Hesitating extends StoreApi {
   readonly gate = Promise.withResolvers<void>();
   readonly left = Promise.withResolvers<void>();
 
-  override async leaseKeepAlive(_: { readonly id: bigint }, options: CallOptions = {}): Promise<never> {
+  override async leaseKeepAlive(_: { readonly id: bigint }, options: EtcdCallOptions = {}): Promise<never> {
     options.signal?.addEventListener('abort', () => this.left.resolve());
     this.asked.resolve();
     await this.gate.promise;

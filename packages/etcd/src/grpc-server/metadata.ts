@@ -2,12 +2,12 @@
 import { isUtf8 } from 'node:buffer';
 import { orElse } from '@muster/base';
 import { ANY_EPOCH, EPOCH_METADATA, GrpcCode, IMPERSONATE_METADATA, isForwarded } from '@muster/contract';
-import type { RequestHeaders } from '@muster/http2';
-import type { CallOptions } from '@muster/kv';
+import type { Http2RequestHeaders } from '@muster/http2';
+import type { EtcdCallOptions } from '@muster/kv';
 import { GrpcStatus, TIMEOUT_UNIT_MS } from '../messages/status.ts';
 
 /** Returns whether requests can be compressed. Only gzip is supported, as in etcd since 3.5. */
-export function takesGzip(headers: RequestHeaders): boolean {
+export function takesGzip(headers: Http2RequestHeaders): boolean {
   const encoding = headers['grpc-encoding'];
   if (encoding === undefined || encoding === 'identity') return false;
   if (encoding === 'gzip') return true;
@@ -17,11 +17,11 @@ export function takesGzip(headers: RequestHeaders): boolean {
 
 /** Throws `GrpcStatus` for malformed metadata. */
 export function readCallOptions(
-  headers: RequestHeaders,
+  headers: Http2RequestHeaders,
   certificateName: string | undefined,
   source: string | undefined,
-): { -readonly [K in keyof CallOptions]: CallOptions[K] } {
-  const options: { -readonly [K in keyof CallOptions]: CallOptions[K] } = {};
+): { -readonly [K in keyof EtcdCallOptions]: EtcdCallOptions[K] } {
+  const options: { -readonly [K in keyof EtcdCallOptions]: EtcdCallOptions[K] } = {};
   const timeout = headers['grpc-timeout'];
   if (timeout !== undefined) options.timeoutMs = parseTimeoutMs(timeout);
   let token = readToken(headers);
@@ -47,7 +47,7 @@ export function readCallOptions(
 }
 
 /** Clients of etcd send the token bare, under either name; web clients put a scheme before it. */
-function readToken(headers: RequestHeaders): string | undefined {
+function readToken(headers: Http2RequestHeaders): string | undefined {
   return (headers.token ?? headers.authorization)?.replace(/^Bearer +/i, '');
 }
 

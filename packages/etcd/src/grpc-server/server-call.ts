@@ -2,7 +2,7 @@ import type { BudgetShare, Limiter, MemoryBudget, RunQueue } from '@muster/admis
 import type { Clock, Timer } from '@muster/base';
 import { GrpcCode, isRefusal, KvError } from '@muster/contract';
 import { Http2Code, type RequestListener, type ServerStream } from '@muster/http2';
-import type { Caller, CallOptions } from '@muster/kv';
+import type { Caller, EtcdCallOptions } from '@muster/kv';
 import { evicted, GrpcStatus, toGrpcStatus } from '../messages/status.ts';
 import { FRAME_BYTES } from '../protobuf/writer.ts';
 import type { StreamMethod } from '../rpc/methods.ts';
@@ -35,7 +35,7 @@ export type CallHost = {
 export type CallStart = {
   readonly stream: ServerStream;
   readonly connection: GrpcConnection;
-  readonly options: CallOptions;
+  readonly options: EtcdCallOptions;
   /** The API version from the client's metadata. */
   readonly clientVersion: string | undefined;
   readonly wantsEpoch: boolean;
@@ -53,7 +53,7 @@ export abstract class ServerCall implements Caller, RequestListener {
   protected readonly stream: ServerStream;
   protected readonly host: CallHost;
   readonly connection: GrpcConnection;
-  readonly options: CallOptions;
+  readonly options: EtcdCallOptions;
   /** False once the store has been given a request that must not be sent twice. */
   protected isRepeatable = true;
   readonly #method: StreamMethod;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { CallOptions, RangeRequest, SnapshotChunk } from '@muster/kv';
+import type { EtcdCallOptions, RangeRequest, SnapshotChunk } from '@muster/kv';
 import { NodeClock } from '@muster/process';
 import { StoreApi } from '../../../kv/test/store-api.ts';
 import { RawCall, startGrpc } from '../../test/grpc-harness.ts';
@@ -96,10 +96,10 @@ class Snapshotting extends StoreApi {
     super(new NodeClock());
     this.#chunks = chunks;
     this.#failure = failure;
-    this.snapshot = ((options?: CallOptions) => this.#read(options)) as unknown as StoreApi['snapshot'];
+    this.snapshot = ((options?: EtcdCallOptions) => this.#read(options)) as unknown as StoreApi['snapshot'];
   }
 
-  async *#read(_?: CallOptions): AsyncIterable<SnapshotChunk> {
+  async *#read(_?: EtcdCallOptions): AsyncIterable<SnapshotChunk> {
     try {
       for (let i = this.#chunks - 1; i >= 0; i--) {
         this.made++;

@@ -11,7 +11,7 @@ import { begin, finish, refuse } from './reply.ts';
 import { type CallHost, type CallStart, ServerCall } from './server-call.ts';
 
 /** A call with one request and one response. */
-export class UnaryCall extends ServerCall {
+export class UnaryServerCall extends ServerCall {
   readonly #unary: UnaryRoute;
   /** Created only if the request arrives in pieces or compressed. */
   #reader: MessageReader | undefined;

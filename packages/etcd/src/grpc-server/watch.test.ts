@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
 import { utf8, utf8Text } from '@muster/base';
-import type { CallOptions, Event, ResponseHeader, WatchRequest, WatchSink } from '@muster/kv';
+import type { EtcdCallOptions, Event, ResponseHeader, WatchRequest, WatchSink } from '@muster/kv';
 import { NodeClock } from '@muster/process';
 import { StoreApi } from '../../../kv/test/store-api.ts';
 import { RawCall, type Rig, startGrpc } from '../../test/grpc-harness.ts';
@@ -279,7 +279,7 @@ rule(
 test('watches that come and go on a stream leave nothing behind while it lasts', async () => {
   const signals = new Set<AbortSignal>();
   class Heard extends StoreApi {
-    override watch(request: WatchRequest, sink: WatchSink, options: CallOptions = {}) {
+    override watch(request: WatchRequest, sink: WatchSink, options: EtcdCallOptions = {}) {
       const { signal } = options;
       if (signal) signals.add(signal);
       // A member does the same.

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '@muster/base';
-import type { KeyValue, RangeResult, ResponseOp, TxnResult } from '@muster/kv';
+import type { EtcdTxnResult, KeyValue, RangeResult, ResponseOp } from '@muster/kv';
 import { leaseTimeToLiveResponse } from '../rpc/codecs.ts';
 import { longDeleteRangeJson, longRangeJson, longTxnJson, type TextParts } from './incremental-responses.ts';
 import { deleteRangeJson, rangeJson, txnJson } from './responses.ts';
@@ -46,7 +46,7 @@ test('a long answer has the text of a short one, in parts', () => {
     leaseTimeToLiveResponse.toJsonParts?.({ ...ttl, keys: [...ttl.keys, ...ttl.keys] }),
     leaseTimeToLiveResponse.toJson({ ...ttl, keys: [...ttl.keys, ...ttl.keys] }),
   );
-  const inner: TxnResult = {
+  const inner: EtcdTxnResult = {
     revision: 0,
     succeeded: false,
     responses: [
@@ -55,7 +55,7 @@ test('a long answer has the text of a short one, in parts', () => {
       { type: 'deleteRange', deleteRange: { revision: 7, deleted: 0, prevKvs: [] } },
     ],
   };
-  const txn: TxnResult = {
+  const txn: EtcdTxnResult = {
     revision: 7,
     succeeded: true,
     responses: [
@@ -74,7 +74,7 @@ test('a short answer is one text', () => {
 });
 
 test('a transaction of very many operations is long, although none of them has a pair', () => {
-  const nest = (op: ResponseOp): TxnResult => ({
+  const nest = (op: ResponseOp): EtcdTxnResult => ({
     revision: 0,
     succeeded: true,
     responses: Array(40).fill(op),

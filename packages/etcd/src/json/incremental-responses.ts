@@ -1,5 +1,12 @@
 /** Produces the same text as responses.ts, but in parts, so that a large response does not block the event loop. */
-import type { DeleteRangeResult, KeyValue, RangeResult, ResponseOp, TxnResult, WithHeader } from '@muster/kv';
+import type {
+  DeleteRangeResult,
+  EtcdTxnResult,
+  KeyValue,
+  RangeResult,
+  ResponseOp,
+  WithHeader,
+} from '@muster/kv';
 import {
   areFewKeys,
   countBytes,
@@ -42,7 +49,7 @@ export function longDeleteRangeJson(result: WithHeader<DeleteRangeResult>): Text
   return inParts(openWithHeader(result.header), deleteRangeMembers(result), countBytes(result.prevKvs));
 }
 
-export function longTxnJson(result: WithHeader<TxnResult>): TextParts | undefined {
+export function longTxnJson(result: WithHeader<EtcdTxnResult>): TextParts | undefined {
   if (isShortTxn(result, isShort)) return undefined;
   return inParts(openWithHeader(result.header), txnMembers(result), txnBytes(result));
 }
@@ -117,7 +124,7 @@ function* deleteRangeMembers(result: DeleteRangeResult): Generator<string> {
   yield* list('prev_kvs', result.prevKvs, keyValueJson);
 }
 
-function* txnMembers({ succeeded, responses }: TxnResult): Generator<string> {
+function* txnMembers({ succeeded, responses }: EtcdTxnResult): Generator<string> {
   if (succeeded) yield ',"succeeded":true';
   if (responses.length === 0) return;
   yield ',"responses":[';

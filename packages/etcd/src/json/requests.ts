@@ -24,10 +24,10 @@ import {
 } from '../messages/enums.ts';
 import {
   type EnumLayout,
-  type Field,
   type FieldType,
   getLayout,
-  type Layout,
+  type MessageField,
+  type MessageLayout,
   nearestSafe,
 } from '../messages/field-layout.ts';
 import { ITEM_STEP_BYTES, ItemCount } from '../messages/incremental-decoding.ts';
@@ -148,7 +148,7 @@ type Decoded = { [camel: string]: unknown };
 const MAX_MESSAGE_DEPTH = 1000;
 
 /** Throws INVALID_ARGUMENT with Go's error text. `undefined` and null count as an empty message. */
-export function decodeMessage(layout: Layout, value: JsonValue | undefined, depth = 0): Decoded {
+export function decodeMessage(layout: MessageLayout, value: JsonValue | undefined, depth = 0): Decoded {
   const out: Decoded = {};
   if (value === undefined || value === null) return out;
   const object = asMessage(value, depth);
@@ -173,7 +173,7 @@ function asMessage(value: JsonValue, depth: number): JsonObject {
 }
 
 /** A member that is null counts as absent. */
-function findMember(object: JsonObject, { camel, name }: Field): JsonValue | undefined {
+function findMember(object: JsonObject, { camel, name }: MessageField): JsonValue | undefined {
   const raw = object[camel];
   return (raw === undefined && camel !== name ? object[name] : raw) ?? undefined;
 }
@@ -183,7 +183,7 @@ function asList(value: JsonValue): readonly JsonValue[] {
   return value;
 }
 
-function asItem({ name, type }: Field, item: JsonValue): JsonValue {
+function asItem({ name, type }: MessageField, item: JsonValue): JsonValue {
   // Muster words this error itself, because etcd sends none here.
   if (item === null && type.kind === 'message') {
     throw invalidArgument(`proto: repeated field ${name} has nil element`);
@@ -284,7 +284,7 @@ const DELETE_RANGE = getLayout(rpc.DeleteRangeRequestSchema);
 const TXN = getLayout(rpc.TxnRequestSchema);
 const COMPARE = getLayout(rpc.CompareSchema);
 const OP = getLayout(rpc.RequestOpSchema);
-const NESTED_TXN = OP.find(({ camel }) => camel === 'requestTxn') as Field;
+const NESTED_TXN = OP.find(({ camel }) => camel === 'requestTxn') as MessageField;
 const FLAT_OP = OP.filter((field) => field !== NESTED_TXN);
 const WATCH = getLayout(rpc.WatchRequestSchema);
 

@@ -5,13 +5,13 @@
 import { goString, type Steps } from '@muster/base';
 import type {
   DeleteRangeResult,
+  EtcdPutResult,
+  EtcdTxnResult,
   Event,
   KeyValue,
-  PutResult,
   RangeResult,
   ResponseHeader,
   ResponseOp,
-  TxnResult,
   WatchBatch,
   WithHeader,
 } from '@muster/kv';
@@ -71,7 +71,7 @@ export function rangeTail({ more, count }: RangeResult): string {
   return more ? `,"more":true${members}` : members;
 }
 
-export function putMembers(result: PutResult): string {
+export function putMembers(result: EtcdPutResult): string {
   return result.prevKv === undefined ? '' : `,"prev_kv":${keyValueJson(result.prevKv)}`;
 }
 
@@ -83,7 +83,7 @@ export function deletedMember({ deleted }: DeleteRangeResult): string {
   return deleted === 0 ? '' : `,"deleted":"${deleted}"`;
 }
 
-function txnMembers(result: TxnResult): string {
+function txnMembers(result: EtcdTxnResult): string {
   const succeeded = result.succeeded ? ',"succeeded":true' : '';
   if (result.responses.length === 0) return succeeded;
   return `${succeeded},"responses":[${result.responses.map(responseOpJson).join(',')}]`;
@@ -125,7 +125,7 @@ export function rangeJson(result: WithHeader<RangeResult>): string {
   return `${openWithHeader(result.header)}${rangeMembers(result)}}`;
 }
 
-export function putJson(result: WithHeader<PutResult>): string {
+export function putJson(result: WithHeader<EtcdPutResult>): string {
   return `${openWithHeader(result.header)}${putMembers(result)}}`;
 }
 
@@ -133,7 +133,7 @@ export function deleteRangeJson(result: WithHeader<DeleteRangeResult>): string {
   return `${openWithHeader(result.header)}${deleteRangeMembers(result)}}`;
 }
 
-export function txnJson(result: WithHeader<TxnResult>): string {
+export function txnJson(result: WithHeader<EtcdTxnResult>): string {
   return `${openWithHeader(result.header)}${txnMembers(result)}}`;
 }
 

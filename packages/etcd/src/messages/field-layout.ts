@@ -50,9 +50,9 @@ type ScalarKind = 'bytes' | 'string' | 'bool' | 'uint32' | 'count' | 'int64' | '
 export type FieldType =
   | { readonly kind: ScalarKind }
   | { readonly kind: 'enum'; readonly enum: EnumLayout }
-  | { readonly kind: 'message'; readonly layout: Layout };
+  | { readonly kind: 'message'; readonly layout: MessageLayout };
 
-export type Field = {
+export type MessageField = {
   /** The name in the proto file, which JSON responses use. */
   readonly name: string;
   /** The name in generated messages. JSON requests may use either name. */
@@ -65,14 +65,14 @@ export type Field = {
 };
 
 /** The fields of a message, without the response header, in the order in which etcd reads JSON: oneof members last. */
-export type Layout = readonly Field[];
+export type MessageLayout = readonly MessageField[];
 
-const layouts = new Map<DescMessage, Layout>();
+const layouts = new Map<DescMessage, MessageLayout>();
 
-export function getLayout(schema: DescMessage): Layout {
+export function getLayout(schema: DescMessage): MessageLayout {
   const known = layouts.get(schema);
   if (known !== undefined) return known;
-  const layout: Field[] = [];
+  const layout: MessageField[] = [];
   // Transactions contain transactions, so the layout is registered before its fields are resolved.
   layouts.set(schema, layout);
   const plain = schema.fields.filter(({ name, oneof }) => name !== 'header' && oneof === undefined);
@@ -80,7 +80,7 @@ export function getLayout(schema: DescMessage): Layout {
   return layout;
 }
 
-function describeField(field: DescField): Field {
+function describeField(field: DescField): MessageField {
   const { name, localName: camel, parent } = field;
   const renamed: Readonly<Record<string, string>> = RENAMED;
   const property = renamed[`${parent.typeName}.${camel}`] ?? renamed[camel] ?? camel;

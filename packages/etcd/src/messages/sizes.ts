@@ -1,6 +1,6 @@
 /** Estimates the size of results, to decide how to encode them and to charge them to a client's memory budget. */
 import { notedPayloadBytes } from '@muster/base';
-import type { KeyValue, RequestOp, ResponseOp, TxnRequest, TxnResult } from '@muster/kv';
+import type { EtcdTxnResult, KeyValue, RequestOp, ResponseOp, TxnRequest } from '@muster/kv';
 
 /** Results up to this many items and bytes are encoded at once. */
 export const SHORT_ITEMS = 256;
@@ -27,7 +27,7 @@ export const areFewKeys = (keys: readonly Uint8Array[]): boolean =>
 export const countBytes = (kvs: readonly KeyValue[]): number =>
   kvs.length * ITEM_BYTES + (notedPayloadBytes(kvs) ?? sum(kvs, payloadBytes));
 
-export const txnBytes = ({ responses }: TxnResult): number =>
+export const txnBytes = ({ responses }: EtcdTxnResult): number =>
   sum(responses, (op) => ITEM_BYTES + (op.type === 'txn' ? txnBytes(op.txn) : countBytes(listPairs(op))));
 
 /** Estimates the memory of a decoded transaction, besides its keys and values. */
@@ -46,7 +46,7 @@ function listPairs(op: ResponseOp): readonly KeyValue[] {
 }
 
 /** Counts the operations and pairs at all depths together. */
-export function isShortTxn(result: TxnResult, isShort: (kvs: readonly KeyValue[]) => boolean): boolean {
+export function isShortTxn(result: EtcdTxnResult, isShort: (kvs: readonly KeyValue[]) => boolean): boolean {
   let items = 0;
   const all: KeyValue[] = [];
   const fits = (op: ResponseOp): boolean => {

@@ -3,7 +3,7 @@ import { ProtoReader } from './reader.ts';
 import { FRAME_BYTES, ProtoWriter } from './writer.ts';
 
 /** Converts between a protobuf message and the value that `EtcdApi` uses for it. */
-export type Codec<T> = {
+export type ProtoCodec<T> = {
   write(writer: ProtoWriter, value: T): void;
   /** Throws `ProtoError` for malformed bytes, and `KvError` for a well-formed message with invalid content. */
   read(bytes: Uint8Array): T;
@@ -19,7 +19,7 @@ export type Codec<T> = {
 const scratch = new ProtoWriter();
 
 /** Encodes a message without the gRPC prefix. */
-export function encode<T>(codec: Codec<T>, value: T): Buffer {
+export function encode<T>(codec: ProtoCodec<T>, value: T): Buffer {
   write(codec, value);
   return scratch.take();
 }
@@ -30,7 +30,7 @@ export function encodeWith(write: (writer: ProtoWriter) => void): Buffer {
 }
 
 /** Encodes a message with gRPC's five-byte prefix. */
-export function encodeFramed<T>(codec: Codec<T>, value: T): Buffer {
+export function encodeFramed<T>(codec: ProtoCodec<T>, value: T): Buffer {
   write(codec, value);
   return scratch.takeFramed();
 }
@@ -64,7 +64,7 @@ function* joined(parts: readonly Buffer[]): Steps<Buffer[]> {
 }
 
 /** Clears the shared writer if the codec throws, so that partial output does not leak into the next message. */
-function write<T>(codec: Codec<T>, value: T): void {
+function write<T>(codec: ProtoCodec<T>, value: T): void {
   try {
     codec.write(scratch, value);
   } catch (error) {
@@ -77,7 +77,7 @@ function write<T>(codec: Codec<T>, value: T): void {
 export function handCodec<T>(
   write: (writer: ProtoWriter, value: T) => void,
   read: (reader: ProtoReader, end: number) => T,
-): Codec<T> {
+): ProtoCodec<T> {
   return {
     write,
     read(bytes) {
@@ -93,7 +93,7 @@ export function handCodec<T>(
 export function handRequestCodec<T>(
   write: (writer: ProtoWriter, value: T) => void,
   read: (reader: ProtoReader, end: number) => T,
-): Codec<T> {
+): ProtoCodec<T> {
   return handCodec(write, (reader, end) => {
     reader.limitFields();
     return read(reader, end);

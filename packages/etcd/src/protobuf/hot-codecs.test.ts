@@ -2,7 +2,15 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { type DescMessage, fromBinary, toBinary } from '@bufbuild/protobuf';
-import type { Compare, Event, KeyValue, RequestOp, ResponseHeader, ResponseOp, TxnResult } from '@muster/kv';
+import type {
+  Compare,
+  EtcdTxnResult,
+  Event,
+  KeyValue,
+  RequestOp,
+  ResponseHeader,
+  ResponseOp,
+} from '@muster/kv';
 import { fc } from '../../../../test/support/fast-check.ts';
 import { scaleRuns } from '../../../../test/support/stress.ts';
 import * as rpc from '../gen/rpc_pb.js';
@@ -14,7 +22,7 @@ import {
   WATCH_FILTERS,
 } from '../messages/enums.ts';
 import { METHODS } from '../rpc/methods.ts';
-import { type Codec, encode, encodeFramed } from './codec.ts';
+import { encode, encodeFramed, type ProtoCodec } from './codec.ts';
 import { deleteRangeRequest, putRequest, rangeRequest } from './kv-requests.ts';
 import { deleteRangeResponse, putResponse, rangePart, rangeResponse } from './kv-responses.ts';
 import { ProtoError } from './reader.ts';
@@ -189,7 +197,7 @@ const watchMessage = record({
   events: some(fc.array(event, { minLength: 1, maxLength: 4 })),
 });
 
-const TABLE: readonly [string, DescMessage, Codec<never>, fc.Arbitrary<unknown>][] = [
+const TABLE: readonly [string, DescMessage, ProtoCodec<never>, fc.Arbitrary<unknown>][] = [
   ['RangeRequest', rpc.RangeRequestSchema, rangeRequest, range],
   ['PutRequest', rpc.PutRequestSchema, putRequest, put],
   ['DeleteRangeRequest', rpc.DeleteRangeRequestSchema, deleteRangeRequest, deleteRange],
@@ -233,7 +241,7 @@ const TABLE: readonly [string, DescMessage, Codec<never>, fc.Arbitrary<unknown>]
   ['CompactionResponse', rpc.CompactionResponseSchema, headerResponse, record({ header })],
   ['WatchRequest', rpc.WatchRequestSchema, watchRequest, watchStreamRequest],
   ['WatchResponse', rpc.WatchResponseSchema, watchResponse, watchMessage],
-] as unknown as [string, DescMessage, Codec<never>, fc.Arbitrary<unknown>][];
+] as unknown as [string, DescMessage, ProtoCodec<never>, fc.Arbitrary<unknown>][];
 
 describe('codecs by hand', () => {
   for (const [name, schema, codec, arbitrary] of TABLE) {
@@ -284,7 +292,7 @@ describe('what the codecs do beyond the fields', () => {
   test('a codec that throws half-way leaves nothing before the next message', () => {
     const header = { clusterId: 1n, memberId: 2n, revision: 3, raftTerm: 4 };
     const expected = encodeFramed(headerResponse, { header });
-    const broken: Codec<unknown> = {
+    const broken: ProtoCodec<unknown> = {
       write(writer) {
         writer.bytes(1, new Uint8Array([1, 2, 3]));
         throw new Error('half-way');
@@ -341,7 +349,7 @@ describe('what the codecs do beyond the fields', () => {
   });
 
   test('the response to the deepest transaction that JSON admits can be read', () => {
-    let txn: TxnResult = { revision: 0, succeeded: true, responses: [] };
+    let txn: EtcdTxnResult = { revision: 0, succeeded: true, responses: [] };
     for (let i = 0; i < 500; i++) txn = { ...txn, responses: [{ type: 'txn', txn }] };
     const bytes = encode(txnResponse, { ...txn, header: { clusterId: 1n, memberId: 2n, raftTerm: 3 } });
     assert.deepEqual(encode(txnResponse, txnResponse.read(bytes)), bytes);

@@ -1,8 +1,8 @@
 /** Decodes large responses in steps, because a stand-alone gateway must serve its other clients meanwhile. */
 import type { Steps } from '@muster/base';
-import type { DeleteRangeResult, RangeResult, ResponseOp, TxnResult, WithHeader } from '@muster/kv';
+import type { DeleteRangeResult, EtcdTxnResult, RangeResult, ResponseOp, WithHeader } from '@muster/kv';
 import { ITEM_BYTES, LEASE_ID_BYTES, SHORT_BYTES, SHORT_ITEMS } from '../messages/sizes.ts';
-import type { Codec } from './codec.ts';
+import type { ProtoCodec } from './codec.ts';
 import { readKeyValue } from './key-value.ts';
 import { deleteRangeResponse, rangeResponse } from './kv-responses.ts';
 import { ProtoReader, readId } from './reader.ts';
@@ -17,7 +17,7 @@ type List<Item> = {
 };
 
 /** Returns the items of the list, and the message as `codec` reads it without them. */
-function* split<T, Item>(bytes: Uint8Array, codec: Codec<T>, list: List<Item>): Steps<[T, Item[]]> {
+function* split<T, Item>(bytes: Uint8Array, codec: ProtoCodec<T>, list: List<Item>): Steps<[T, Item[]]> {
   const reader = new ProtoReader(bytes);
   const items: Item[] = [];
   const others: Uint8Array[] = [];
@@ -47,7 +47,7 @@ export function* readLongDeleteRange(bytes: Uint8Array): Steps<WithHeader<Delete
   return { ...rest, prevKvs };
 }
 
-export function* readLongKeys<T>(bytes: Uint8Array, codec: Codec<T>): Steps<T> {
+export function* readLongKeys<T>(bytes: Uint8Array, codec: ProtoCodec<T>): Steps<T> {
   const [rest, keys] = yield* split(bytes, codec, {
     tag: 0x2a,
     itemBytes: ITEM_BYTES,
@@ -56,7 +56,7 @@ export function* readLongKeys<T>(bytes: Uint8Array, codec: Codec<T>): Steps<T> {
   return { ...rest, keys };
 }
 
-export function* readLongLeases<T>(bytes: Uint8Array, codec: Codec<T>): Steps<T> {
+export function* readLongLeases<T>(bytes: Uint8Array, codec: ProtoCodec<T>): Steps<T> {
   const [rest, leases] = yield* split(bytes, codec, {
     tag: 0x12,
     itemBytes: LEASE_ID_BYTES,
@@ -72,7 +72,7 @@ function readLeaseId(reader: ProtoReader): bigint {
   return id;
 }
 
-export function* readLongTxn(bytes: Uint8Array, depth = 0): Steps<WithHeader<TxnResult>> {
+export function* readLongTxn(bytes: Uint8Array, depth = 0): Steps<WithHeader<EtcdTxnResult>> {
   checkDepth(depth);
   // Each operation is kept with its length, which `readResponseOp` expects.
   const read = (reader: ProtoReader) => {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runSteps, type Steps, utf8 } from '@muster/base';
-import type { KeyValue, RangeResult, TxnResult } from '@muster/kv';
+import type { EtcdTxnResult, KeyValue, RangeResult } from '@muster/kv';
 import { METHODS } from '../rpc/methods.ts';
-import { type Codec, encode, encodeFramed, framed } from './codec.ts';
+import { encode, encodeFramed, framed, type ProtoCodec } from './codec.ts';
 import { longWatchFrame } from './watch.ts';
 
 const header = { clusterId: 1n, memberId: 2n, revision: 7, raftTerm: 3 };
@@ -37,7 +37,7 @@ test('a long answer has the bytes that its codec writes at once, in several buff
   }
   const deleted = { header, revision: 7, deleted: 3000, prevKvs: many };
   check(deleteRange.response.inSteps?.(deleted), encode(deleteRange.response, deleted));
-  const inner: TxnResult = {
+  const inner: EtcdTxnResult = {
     revision: 0,
     succeeded: false,
     responses: [
@@ -84,7 +84,7 @@ test('the answer to many small operations does not leave in thousands of buffers
   assert.ok(length < 20, `${length} buffers`);
 });
 
-function checkRead<T>(codec: Codec<T>, value: T): void {
+function checkRead<T>(codec: ProtoCodec<T>, value: T): void {
   const bytes = new Uint8Array(encode(codec, value));
   const read = () => codec.readInSteps?.(bytes) ?? assert.fail('a long answer is decoded in steps');
   assert.ok([...read()].length > 10);

@@ -1,8 +1,15 @@
 /** Produces the same bytes as the codecs, but in steps, so that a large response does not block the event loop. */
 import type { Steps } from '@muster/base';
-import type { DeleteRangeResult, KeyValue, RangeResult, ResponseOp, TxnResult, WithHeader } from '@muster/kv';
+import type {
+  DeleteRangeResult,
+  EtcdTxnResult,
+  KeyValue,
+  RangeResult,
+  ResponseOp,
+  WithHeader,
+} from '@muster/kv';
 import { areFewKeys, isShortTxn, payloadBytes, SHORT_BYTES, SHORT_ITEMS, sum } from '../messages/sizes.ts';
-import { type Codec, encode, encodeWith } from './codec.ts';
+import { encode, encodeWith, type ProtoCodec } from './codec.ts';
 import { writeHeader, writeRevisionHeader } from './header.ts';
 import { aroundValue, writeKeyValue } from './key-value.ts';
 import { writeDeleteRangeResult, writePutResult, writeRangeResult } from './kv-responses.ts';
@@ -21,14 +28,14 @@ export function longDeleteRange(result: WithHeader<DeleteRangeResult>): Steps<Bu
   return isShort(result.prevKvs) ? undefined : behindHeader(result, deleteRangeParts(result));
 }
 
-export function longTxn(result: WithHeader<TxnResult>): Steps<Buffer[]> | undefined {
+export function longTxn(result: WithHeader<EtcdTxnResult>): Steps<Buffer[]> | undefined {
   return isShortTxn(result, isShort) ? undefined : behindHeader(result, txnParts(result));
 }
 
 /** Encodes a response whose last field is a list of keys. `codec` writes the fields before it. */
 export function longKeys<T extends { readonly keys: readonly Uint8Array[] }>(
   result: T,
-  codec: Codec<T>,
+  codec: ProtoCodec<T>,
   field: number,
 ): Steps<Buffer[]> | undefined {
   if (areFewKeys(result.keys)) return undefined;
@@ -124,7 +131,7 @@ function* listParts<T>(
   return parts;
 }
 
-function* txnParts({ succeeded, responses }: TxnResult): Steps<Buffer[]> {
+function* txnParts({ succeeded, responses }: EtcdTxnResult): Steps<Buffer[]> {
   const parts = [encodeWith((writer) => writer.flag(2, succeeded))];
   for (const op of responses) {
     const { field, revision, content } = yield* responseParts(op);

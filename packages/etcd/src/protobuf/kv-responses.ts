@@ -1,8 +1,8 @@
 /** Responses of the key-value service. */
 import type {
   DeleteRangeResult,
+  EtcdPutResult,
   KeyValue,
-  PutResult,
   RangeResult,
   ResponseHeader,
   WithHeader,
@@ -36,11 +36,11 @@ export function readRangeResult(reader: ProtoReader, end: number): WithHeader<Ra
   return { header, revision: header.revision ?? 0, kvs, more, count };
 }
 
-export function writePutResult(writer: ProtoWriter, result: PutResult): void {
+export function writePutResult(writer: ProtoWriter, result: EtcdPutResult): void {
   if (result.prevKv !== undefined) writeKeyValue(writer, 2, result.prevKv);
 }
 
-export function readPutResult(reader: ProtoReader, end: number): WithHeader<PutResult> {
+export function readPutResult(reader: ProtoReader, end: number): WithHeader<EtcdPutResult> {
   let header: ResponseHeader = NO_HEADER;
   let prevKv: KeyValue | undefined;
   while (reader.more(end)) {

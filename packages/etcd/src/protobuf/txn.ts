@@ -2,16 +2,16 @@ import { EMPTY_BYTES, runSteps, type Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type {
   Compare,
+  EtcdTxnResult,
   RequestOp,
   ResponseHeader,
   ResponseOp,
   TxnRequest,
-  TxnResult,
   WithHeader,
 } from '@muster/kv';
 import { COMPARE_RESULTS, COMPARE_TARGETS, numberOfName } from '../messages/enums.ts';
 import { ITEM_STEP_BYTES, ItemCount } from '../messages/incremental-decoding.ts';
-import type { Codec } from './codec.ts';
+import type { ProtoCodec } from './codec.ts';
 import { NO_HEADER, readHeader, writeRevisionHeader } from './header.ts';
 import {
   readDeleteRange,
@@ -186,7 +186,7 @@ function* readInSteps(bytes: Uint8Array, itemsMax?: number): Steps<TxnRequest> {
   return request;
 }
 
-export const txnRequest: Codec<TxnRequest> = {
+export const txnRequest: ProtoCodec<TxnRequest> = {
   write: writeTxn,
   read: (bytes) => runSteps(readInSteps(bytes)),
   readInSteps,
@@ -247,7 +247,7 @@ export function bare<T extends object>(result: WithHeader<T>): T {
   return rest as unknown as T;
 }
 
-function writeTxnResult(writer: ProtoWriter, result: TxnResult): void {
+function writeTxnResult(writer: ProtoWriter, result: EtcdTxnResult): void {
   const { responses } = result;
   for (let i = responses.length - 1; i >= 0; i--) writeResponseOp(writer, responses[i] as ResponseOp);
   writer.flag(2, result.succeeded);
@@ -257,7 +257,7 @@ export function checkDepth(depth: number): void {
   if (depth > RESPONSE_DEPTH_MAX) throw new ProtoError('transactions nested too deep');
 }
 
-function readTxnResult(reader: ProtoReader, end: number, depth: number): WithHeader<TxnResult> {
+function readTxnResult(reader: ProtoReader, end: number, depth: number): WithHeader<EtcdTxnResult> {
   checkDepth(depth);
   const responses: ResponseOp[] = [];
   let header: ResponseHeader = NO_HEADER;
@@ -272,6 +272,6 @@ function readTxnResult(reader: ProtoReader, end: number, depth: number): WithHea
   return { header, revision: header.revision ?? 0, succeeded, responses };
 }
 
-export const txnResponse = responseCodec<WithHeader<TxnResult>>(writeTxnResult, (reader, end) =>
+export const txnResponse = responseCodec<WithHeader<EtcdTxnResult>>(writeTxnResult, (reader, end) =>
   readTxnResult(reader, end, 0),
 );

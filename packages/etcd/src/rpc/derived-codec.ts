@@ -9,21 +9,27 @@ import { longListJson, type TextParts } from '../json/incremental-responses.ts';
 import { decodeMessage, type JsonValue } from '../json/requests.ts';
 import { openWithHeader } from '../json/responses.ts';
 import { numberOfName } from '../messages/enums.ts';
-import { type Field, type FieldType, getLayout, type Layout, nearestSafe } from '../messages/field-layout.ts';
+import {
+  type FieldType,
+  getLayout,
+  type MessageField,
+  type MessageLayout,
+  nearestSafe,
+} from '../messages/field-layout.ts';
 import { SHORT_BYTES, SHORT_ITEMS, sum } from '../messages/sizes.ts';
-import { type Codec, encode } from '../protobuf/codec.ts';
+import { encode, type ProtoCodec } from '../protobuf/codec.ts';
 import { NO_HEADER, writeHeader } from '../protobuf/header.ts';
 import { ProtoError, ProtoReader } from '../protobuf/reader.ts';
 import { Wire } from '../protobuf/writer.ts';
 
 /** `fromJson` throws a `GrpcStatus` for JSON that is no such message, and a `KvError` for invalid content. */
-export type RequestCodec<T> = Codec<T> & {
+export type RequestCodec<T> = ProtoCodec<T> & {
   fromJson(json: JsonValue | undefined): T;
   /** Does the work of `fromJson` in steps. Only a message that can have very many parts needs it. */
   fromJsonInSteps?(json: JsonValue | undefined): Steps<T>;
 };
 
-export type ResponseCodec<T> = Codec<T> & {
+export type ResponseCodec<T> = ProtoCodec<T> & {
   toJson(value: T): string;
   /** Returns the text of `toJson` in parts if the value is too large to encode at once, else `undefined`. */
   toJsonParts?(value: T): TextParts | undefined;
@@ -72,7 +78,10 @@ export function derivedCodec<T, Derived = T>(
 }
 
 /** Encodes a response in parts if the list in its last field is long, such as the permissions of a role. */
-function inParts<T>(codec: ResponseCodec<T>, { name, property, type }: Field): Partial<ResponseCodec<T>> {
+function inParts<T>(
+  codec: ResponseCodec<T>,
+  { name, property, type }: MessageField,
+): Partial<ResponseCodec<T>> {
   const getItems = (value: T) => (value as Fields)[property] as readonly unknown[];
   const isShort = (items: readonly unknown[]) =>
     items.length <= SHORT_ITEMS && sum(items, measureItem) <= SHORT_BYTES;
@@ -152,7 +161,7 @@ const ZERO = {
 const isEmpty = (value: unknown): boolean => !value || (value as ArrayLike<unknown>).length === 0;
 
 /** `message` was decoded from either encoding. A request may lack a nested message: the store has the error for that. */
-function fromMessage(layout: Layout, message: Fields, isResponse: boolean): Fields {
+function fromMessage(layout: MessageLayout, message: Fields, isResponse: boolean): Fields {
   const fields: Fields = {};
   for (const { name, camel, property, type, repeated, optional } of layout) {
     const raw = message[camel] ?? (repeated ? [] : ZERO[type.kind]);
@@ -175,7 +184,7 @@ function fromItem(type: FieldType, item: unknown): unknown {
   throw new KvError('BAD_REQUEST', { detail: `etcdserver: unknown ${strictName} ${item}` });
 }
 
-function toMessage(layout: Layout, fields: Fields): Fields {
+function toMessage(layout: MessageLayout, fields: Fields): Fields {
   const message: Fields = {};
   for (const { camel, property, type, repeated } of layout) {
     const value = fields[property];
@@ -192,7 +201,7 @@ function toItem(type: FieldType, value: unknown): unknown {
 }
 
 /** Every member starts with a comma. Zero values are left out. */
-function jsonMembers(layout: Layout, fields: Fields): string {
+function jsonMembers(layout: MessageLayout, fields: Fields): string {
   let text = '';
   for (const { name, property, type, repeated } of layout) {
     const value = fields[property];

@@ -18,7 +18,7 @@ import type { RequestCodec, ResponseCodec } from './derived-codec.ts';
 import type { GrpcMethod } from './methods.ts';
 
 /** `In` is one request as the transport received it; `Out` is one response, ready to be written. */
-export interface Encoding<In, Out> {
+export interface RpcEncoding<In, Out> {
   decode<T>(codec: RequestCodec<T>, input: In): T;
   encode<T>(codec: ResponseCodec<T>, value: T): Out;
   /** Encodes a batch's events once, however many streams they go to. */
@@ -46,7 +46,7 @@ export interface Encoding<In, Out> {
 }
 
 /** gRPC: protobuf messages, each behind a five-byte prefix. */
-export const PROTOBUF_FRAMES: Encoding<Uint8Array, Buffer> = {
+export const PROTOBUF_FRAMES: RpcEncoding<Uint8Array, Buffer> = {
   decode: (codec, bytes) => codec.read(bytes),
   encode: encodeFramed,
   encodeBatch: batchFrame,
@@ -59,7 +59,7 @@ export const PROTOBUF_FRAMES: Encoding<Uint8Array, Buffer> = {
 };
 
 /** HTTP and WebSocket: one line of JSON per response. */
-export const JSON_LINES: Encoding<JsonValue, JsonLine> = {
+export const JSON_LINES: RpcEncoding<JsonValue, JsonLine> = {
   decode: (codec, json) => codec.fromJson(json),
   encode: (codec, value) => resultLine(codec.toJson(value)),
   encodeBatch: watchBatchLine,

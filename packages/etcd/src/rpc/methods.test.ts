@@ -19,7 +19,7 @@ import { file_lock } from '../gen/lock_pb.js';
 import { file_muster } from '../gen/muster_pb.js';
 import { file_rpc } from '../gen/rpc_pb.js';
 import type { IDS, RENAMED } from '../messages/field-layout.ts';
-import { type Codec, encode } from '../protobuf/codec.ts';
+import { encode, type ProtoCodec } from '../protobuf/codec.ts';
 import { ProtoError } from '../protobuf/reader.ts';
 import { HAND_WRITTEN, leaseLeasesResponse, userAddRequest } from './codecs.ts';
 import { METHOD_ROWS, METHODS, type MethodName } from './methods.ts';
@@ -49,7 +49,7 @@ type DerivedValue<V, Name> = V extends Message
 
 type Rows = typeof METHODS;
 /** The API's type must accept the derived value, and have no property, not even an optional one, that is never set. */
-type Fits<Schema extends DescMessage, C extends Codec<unknown>> =
+type Fits<Schema extends DescMessage, C extends ProtoCodec<unknown>> =
   Derived<MessageShape<Schema>> extends Required<ReturnType<C['read']>> ? true : false;
 type Misfit = {
   [Name in MethodName]: [

@@ -4,7 +4,14 @@
  */
 
 import type { DescMethod } from '@bufbuild/protobuf';
-import type { CallOptions, ConcurrencyApi, EtcdApi, RangeRequest, RequestOp, TxnRequest } from '@muster/kv';
+import type {
+  ConcurrencyApi,
+  EtcdApi,
+  EtcdCallOptions,
+  RangeRequest,
+  RequestOp,
+  TxnRequest,
+} from '@muster/kv';
 import { Election } from '../gen/election_pb.js';
 import { Health } from '../gen/health_pb.js';
 import { Lock } from '../gen/lock_pb.js';
@@ -115,7 +122,7 @@ const revokeUnused = {
 
 type Calls = Omit<EtcdApi, 'watch' | 'act'> & ConcurrencyApi;
 type RequestOf<Args extends unknown[]> =
-  Required<Args> extends [infer Request, CallOptions | undefined] ? Request : unknown;
+  Required<Args> extends [infer Request, EtcdCallOptions | undefined] ? Request : unknown;
 type ResponseOf<Result> = Result extends AsyncIterable<infer Item> ? Item : Awaited<Result>;
 type HealthMethod = Method<{ readonly service: string }, { readonly status: string }>;
 

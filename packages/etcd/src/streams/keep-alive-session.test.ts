@@ -4,7 +4,7 @@ import { setImmediate as nextIteration } from 'node:timers/promises';
 import { ManualClock } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
 import { createRoutes, type StreamRoute } from '../routes.ts';
-import type { Encoding } from '../rpc/encoding.ts';
+import type { RpcEncoding } from '../rpc/encoding.ts';
 import { METHODS } from '../rpc/methods.ts';
 import type { Backend } from './session.ts';
 
@@ -21,7 +21,7 @@ function server() {
     return promise;
   };
   const backend = { api: { leaseKeepAlive }, clock: new ManualClock() } as unknown as Backend;
-  const route = createRoutes(backend, PLAIN as unknown as Encoding<Lease, Lease>).find(
+  const route = createRoutes(backend, PLAIN as unknown as RpcEncoding<Lease, Lease>).find(
     ({ method }) => method === METHODS.leaseKeepAlive,
   ) as StreamRoute<Lease, Lease>;
 

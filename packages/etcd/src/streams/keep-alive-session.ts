@@ -1,7 +1,7 @@
 import type { Limiter, Release } from '@muster/admission';
 import type { EtcdApi } from '@muster/kv';
 import { type GrpcStatus, toGrpcStatus } from '../messages/status.ts';
-import type { Encoding } from '../rpc/encoding.ts';
+import type { RpcEncoding } from '../rpc/encoding.ts';
 import { METHODS } from '../rpc/methods.ts';
 import type { CallStream, StreamSession } from './session.ts';
 
@@ -17,7 +17,7 @@ type Renewal = { respond?: () => void };
  */
 export class KeepAliveSession<In, Out> implements StreamSession<In> {
   readonly #api: EtcdApi;
-  readonly #encoding: Encoding<In, Out>;
+  readonly #encoding: RpcEncoding<In, Out>;
   readonly #stream: CallStream<Out>;
   readonly #limiter: Limiter;
   /** The first renewal needs no permit. A further one is read only when the stream has a permit for it. */
@@ -30,7 +30,7 @@ export class KeepAliveSession<In, Out> implements StreamSession<In> {
   #inputError: GrpcStatus | undefined;
   #closed = false;
 
-  constructor(api: EtcdApi, limiter: Limiter, encoding: Encoding<In, Out>, stream: CallStream<Out>) {
+  constructor(api: EtcdApi, limiter: Limiter, encoding: RpcEncoding<In, Out>, stream: CallStream<Out>) {
     this.#api = api;
     this.#encoding = encoding;
     this.#stream = stream;

@@ -5,7 +5,7 @@ import { Prng, utf8 } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import type { Event, WatchBatch, WatchResponse, WatchSink } from '@muster/kv';
 import type { WatchMessage } from '../protobuf/watch.ts';
-import type { Encoding } from '../rpc/encoding.ts';
+import type { RpcEncoding } from '../rpc/encoding.ts';
 import type { Backend } from './session.ts';
 import { WatchStreamSession } from './watch-session.ts';
 
@@ -95,7 +95,7 @@ function streamOver(lags: readonly number[], prng: Prng) {
     decode: (_: unknown, input: unknown) => input,
     encode: (_: unknown, out: unknown) => out,
     encodeBatch: ({ events }: WatchBatch, header: unknown, watchId: bigint) => ({ header, watchId, events }),
-  } as unknown as Encoding<object, WatchMessage>;
+  } as unknown as RpcEncoding<object, WatchMessage>;
   const send = ({ watchId, events = [], header }: WatchMessage): boolean => {
     for (const { kv } of events) upstreams[Number(watchId)]?.received.push(kv.modRevision);
     if (watchId !== -1n) return true;

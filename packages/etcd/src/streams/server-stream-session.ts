@@ -1,13 +1,13 @@
 import { abortedWhen, getClientAddress, getScheduler } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { Caller, CallOptions } from '@muster/kv';
+import type { Caller, EtcdCallOptions } from '@muster/kv';
 import { invalidArgument, toGrpcStatus } from '../messages/status.ts';
-import type { Encoding } from '../rpc/encoding.ts';
+import type { RpcEncoding } from '../rpc/encoding.ts';
 import type { Method } from '../rpc/methods.ts';
 import type { CallStream, StreamSession } from './session.ts';
 
-type Responses = (request: unknown, options: CallOptions) => AsyncIterable<unknown>;
+type Responses = (request: unknown, options: EtcdCallOptions) => AsyncIterable<unknown>;
 
 /** Takes one request and sends the values of an iterable, no faster than the client reads them. */
 export class ServerStreamSession<In, Out> implements StreamSession<In> {
@@ -15,7 +15,7 @@ export class ServerStreamSession<In, Out> implements StreamSession<In> {
   readonly ready = true;
   readonly #method: Method;
   readonly #responses: Responses;
-  readonly #encoding: Encoding<In, Out>;
+  readonly #encoding: RpcEncoding<In, Out>;
   readonly #stream: CallStream<Out>;
   readonly #clock: Clock;
   readonly #abort = new AbortController();
@@ -25,7 +25,7 @@ export class ServerStreamSession<In, Out> implements StreamSession<In> {
   constructor(
     method: Method,
     responses: Responses,
-    encoding: Encoding<In, Out>,
+    encoding: RpcEncoding<In, Out>,
     stream: CallStream<Out>,
     clock: Clock,
   ) {

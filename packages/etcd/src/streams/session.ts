@@ -1,7 +1,7 @@
 /** The contract between a transport, which moves bytes, and a session, which implements a streaming method. */
 
 import type { Clock } from '@muster/base';
-import type { CallOptions, ConcurrencyApi, EtcdApi } from '@muster/kv';
+import type { ConcurrencyApi, EtcdApi, EtcdCallOptions } from '@muster/kv';
 import type { GrpcStatus } from '../messages/status.ts';
 
 /** The store that serves the calls, and the limits of its watch streams. */
@@ -17,7 +17,7 @@ export type Backend = {
 
 /** The transport's side of one streaming call. */
 export interface CallStream<Out> {
-  readonly options: CallOptions;
+  readonly options: EtcdCallOptions;
   /**
    * Sends one response; the same object may go to many streams. False signals backpressure: the response was accepted,
    * and the transport calls the session's `room` when it can take more.

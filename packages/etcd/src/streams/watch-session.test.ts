@@ -6,7 +6,7 @@ import { ERRORS } from '@muster/contract';
 import type { Event, WatchSink } from '@muster/kv';
 import { collectionWorkOf } from '../../../../test/support/collection-work.ts';
 import type { WatchMessage } from '../protobuf/watch.ts';
-import { type Encoding, JSON_LINES, PROTOBUF_FRAMES } from '../rpc/encoding.ts';
+import { JSON_LINES, PROTOBUF_FRAMES, type RpcEncoding } from '../rpc/encoding.ts';
 import type { Backend, CallStream } from './session.ts';
 import { WatchStreamSession } from './watch-session.ts';
 
@@ -32,7 +32,7 @@ class TickingClock extends ManualClock {
 }
 
 /** A session with one watch, whose store is the test. */
-function open(encoding: Encoding<unknown, Out>, fragment: boolean) {
+function open(encoding: RpcEncoding<unknown, Out>, fragment: boolean) {
   const watch = {
     sink: (() => true) as WatchSink,
     sent: [] as Buffer[],
@@ -92,7 +92,7 @@ function longBatch(onEncode: () => void = () => {}) {
   return { headerRevision: 9, lastRevision: 9, events };
 }
 
-for (const [name, encoding] of Object.entries<Encoding<unknown, Out>>({
+for (const [name, encoding] of Object.entries<RpcEncoding<unknown, Out>>({
   JSON: JSON_LINES,
   protobuf: PROTOBUF_FRAMES,
 })) {
@@ -144,7 +144,7 @@ function progressing(end: CallStream<WatchMessage>['end'] = assert.ifError) {
     encode: (_: unknown, out: unknown) => out,
     encodeBatch: () => ({ events: [] }),
   };
-  const session = new WatchStreamSession(backend, plain as unknown as Encoding<object, WatchMessage>, {
+  const session = new WatchStreamSession(backend, plain as unknown as RpcEncoding<object, WatchMessage>, {
     options: {},
     send: ({ created, events, header }) =>
       created === true || events !== undefined || answers.push(header.revision) > 0,
@@ -257,7 +257,7 @@ test('a flood of progress requests does not visit every watch for each request',
 });
 
 test('a watch that a member could not begin in time fails its stream, so that the client tries another', () => {
-  const { sink } = open(PROTOBUF_FRAMES as Encoding<unknown, Out>, false);
+  const { sink } = open(PROTOBUF_FRAMES as RpcEncoding<unknown, Out>, false);
   const refusal = {
     type: 'canceled',
     header: HEADER,
@@ -269,7 +269,7 @@ test('a watch that a member could not begin in time fails its stream, so that th
 
 test('a watch at a member that stops, or is too busy to check permissions, fails its stream with a code that is retried', () => {
   for (const { text } of [ERRORS.STOPPED, ERRORS.UNAVAILABLE]) {
-    const { sink } = open(PROTOBUF_FRAMES as Encoding<unknown, Out>, false);
+    const { sink } = open(PROTOBUF_FRAMES as RpcEncoding<unknown, Out>, false);
     const refusal = { type: 'canceled', header: HEADER, compactRevision: 0, reason: text } as const;
     assert.throws(() => sink(refusal), new RegExp(text));
   }

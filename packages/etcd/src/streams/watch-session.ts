@@ -1,11 +1,11 @@
 import { getClientAddress, getScheduler, keyCharge, WaitQueue } from '@muster/admission';
 import { IntegerMap, runSteps, type Steps } from '@muster/base';
 import { ERRORS, KvError } from '@muster/contract';
-import type { CallOptions, ResponseHeader, WatchHandle, WatchRequest, WatchResponse } from '@muster/kv';
+import type { EtcdCallOptions, ResponseHeader, WatchHandle, WatchRequest, WatchResponse } from '@muster/kv';
 import { areLong, chargeForEvents } from '../messages/event-batches.ts';
 import { toGrpcStatus, tooManyRequests } from '../messages/status.ts';
 import { splitInSteps, type WatchMessage, type WatchStreamRequest } from '../protobuf/watch.ts';
-import type { Encoding } from '../rpc/encoding.ts';
+import type { RpcEncoding } from '../rpc/encoding.ts';
 import { METHODS } from '../rpc/methods.ts';
 import { ProgressBarrier } from './progress-barrier.ts';
 import type { Backend, CallStream, StreamSession } from './session.ts';
@@ -49,9 +49,9 @@ const CALM_MS = 50;
  */
 export class WatchStreamSession<In, Out> implements StreamSession<In> {
   readonly #backend: Backend;
-  readonly #encoding: Encoding<In, Out>;
+  readonly #encoding: RpcEncoding<In, Out>;
   readonly #stream: CallStream<Out>;
-  readonly #options: CallOptions;
+  readonly #options: EtcdCallOptions;
   readonly #watchers = new IntegerMap<bigint, Watcher>();
   /** The watches that no progress request waits for. A flood of requests thus visits each watch only once. */
   readonly #unasked = new Set<Watcher>();
@@ -76,7 +76,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   #reached = 0;
   #lastHeader: ResponseHeader | undefined;
 
-  constructor(backend: Backend, encoding: Encoding<In, Out>, stream: CallStream<Out>) {
+  constructor(backend: Backend, encoding: RpcEncoding<In, Out>, stream: CallStream<Out>) {
     this.#backend = backend;
     this.#encoding = encoding;
     this.#stream = stream;

@@ -11,7 +11,7 @@ import {
   type SequenceEvent,
 } from 'js-yaml';
 import { describeRepeatedName, type SourceText, type TextMistake } from '../source-text.ts';
-import { type Dialect, IMPLICIT_TYPES, type Scalar } from './dialects.ts';
+import { type Dialect, IMPLICIT_TYPES, type YamlScalar } from './dialects.ts';
 import { DEPTH_MAX, parseYamlSyntax, TOO_DEEP, type YamlSyntax } from './syntax.ts';
 
 /** `T` is the type of the scalars. An alias is the same object as its anchor. */
@@ -183,7 +183,7 @@ class Composer<T> {
     return { value, name: scalar.text, bytes: NODE_BYTES + scalar.text.length, depth: 0 };
   }
 
-  #readScalar(event: ScalarEvent, tag: string, isItem: boolean): Scalar {
+  #readScalar(event: ScalarEvent, tag: string, isItem: boolean): YamlScalar {
     const text = getScalarValue(this.#source.text, event);
     const isPlain = isPlainScalar(event);
     if (isPlain && MISPLACED_SPACE.test(text)) {

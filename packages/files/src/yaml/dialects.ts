@@ -1,6 +1,6 @@
 /** Programs agree on the structure of YAML, but not on what a scalar such as `no` or `1.10` means. */
 
-export type Scalar = {
+export type YamlScalar = {
   /** The content, without quotes and escapes. */
   readonly text: string;
   /** Whether the text may mean null, a boolean or a number, because it has no quotes or has the tag of such a type. */
@@ -18,7 +18,7 @@ type Refuse = (problem: string) => never;
 
 export type Dialect<T> = {
   /** Returns the value of a scalar that is no key. A key is always its text. */
-  resolve(scalar: Scalar, refuse: Refuse): T;
+  resolve(scalar: YamlScalar, refuse: Refuse): T;
   /**
    * Whether the text is read as Go's programs read theirs, such as etcd and kubectl. A later entry then replaces an earlier one, also
    * if it comes from a merge key, and only the first document counts.
@@ -39,13 +39,13 @@ export const IMPLICIT_TYPES: ReadonlyMap<string | undefined, RegExp> = new Map([
   ['float', NUMBER],
 ]);
 
-export function isNull({ text, isImplicit }: Scalar): boolean {
+export function isNull({ text, isImplicit }: YamlScalar): boolean {
   return isImplicit && NULL.test(text);
 }
 
 /** Resolves a scalar by the core schema of YAML 1.2. `toNumber` gets a number as it is written. */
 export function resolveCore<N>(
-  { text, isImplicit, type }: Scalar,
+  { text, isImplicit, type }: YamlScalar,
   refuse: Refuse,
   toNumber: (written: string, refuse: Refuse) => N,
 ): null | boolean | string | N {

@@ -1,4 +1,4 @@
 export { EVENT_ID, type Event, SCALAR_STYLE } from 'js-yaml';
 export { composeDocuments, parseYaml, toPlainValue, type YamlDocument, type YamlValue } from './composer.ts';
-export { CORE_DIALECT, type Dialect, isNull, resolveCore, type Scalar } from './dialects.ts';
+export { CORE_DIALECT, type Dialect, isNull, resolveCore, type YamlScalar } from './dialects.ts';
 export { parseYamlSyntax, type YamlSyntax } from './syntax.ts';

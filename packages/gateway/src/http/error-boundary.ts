@@ -3,16 +3,16 @@
  * boundary, and an uncaught error ends the process.
  */
 import type { Log } from '@muster/base';
-import type { RequestHead } from './exchange.ts';
+import type { IncomingHead } from './exchange.ts';
 
 /** Cuts the connection or HTTP/2 stream, because a part of the response may have been sent. */
-export function abortOnError(log: Log<'error'>, req: RequestHead, error: unknown): void {
+export function abortOnError(log: Log<'error'>, req: IncomingHead, error: unknown): void {
   log.error({ err: error }, 'a request failed with an internal error');
   req.socket.destroy();
 }
 
 /** Wraps a handler so that a throw ends only its request. The result is then `failed`. */
-export function withErrorBoundary<Request extends RequestHead, Rest extends unknown[], Result>(
+export function withErrorBoundary<Request extends IncomingHead, Rest extends unknown[], Result>(
   log: Log<'error'>,
   handler: (req: Request, ...rest: Rest) => Result,
   failed: Result,

@@ -1,8 +1,8 @@
 /** The parts of Node's request and response that a unary call uses. The client port's fast path has no others. */
 import type { IncomingMessage } from 'node:http';
-import type { Chunk } from './reply.ts';
+import type { BodyChunk } from './reply.ts';
 
-export type RequestHead = Pick<IncomingMessage, 'method' | 'url' | 'headers' | 'socket'>;
+export type IncomingHead = Pick<IncomingMessage, 'method' | 'url' | 'headers' | 'socket'>;
 
 export type Responder = {
   readonly destroyed: boolean;
@@ -20,5 +20,5 @@ export type Responder = {
 export type FastPathResponder = Responder & {
   write(bytes: Uint8Array): boolean;
   /** Sends a whole response with its `Content-Length`, unless the client has left. */
-  send(status: number, headers: string[], body: readonly Chunk[]): void;
+  send(status: number, headers: string[], body: readonly BodyChunk[]): void;
 };

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { test } from 'node:test';
 import { KvError } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import { WebSocket } from 'ws';
 import { RealClock } from '../../../../test/support/real-clock.ts';
 import { StoreApi } from '../../../kv/test/store-api.ts';
@@ -12,7 +12,7 @@ import { ask, startServer } from '../../test/gateway-harness.ts';
 test('a login says where it comes from, whichever handler takes it, and believes no header', async () => {
   const sources: (string | undefined)[] = [];
   const api = Object.assign(new StoreApi(new RealClock()), {
-    authenticate(_: unknown, options: CallOptions = {}): Promise<never> {
+    authenticate(_: unknown, options: EtcdCallOptions = {}): Promise<never> {
       sources.push(options.source);
       return Promise.reject(new KvError('AUTH_FAILED'));
     },

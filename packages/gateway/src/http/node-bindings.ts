@@ -1,11 +1,11 @@
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Context } from 'hono';
-import type { RequestHead } from './exchange.ts';
+import type { IncomingHead } from './exchange.ts';
 
 export type NodeEnv = {
   /** It is an `IncomingMessage` unless `body` is given. */
-  readonly incoming?: RequestHead | undefined;
+  readonly incoming?: IncomingHead | undefined;
   readonly outgoing?: Pick<ServerResponse, 'destroyed'> | undefined;
   /** The whole body of a request that took the client port's fast path. */
   readonly body?: Buffer | undefined;
@@ -26,6 +26,6 @@ export const firstValue = (header: string | string[] | undefined) =>
 export function getRequestHead(
   request: Request,
   { incoming }: NodeEnv,
-): Partial<RequestHead> & Pick<RequestHead, 'headers'> {
+): Partial<IncomingHead> & Pick<IncomingHead, 'headers'> {
   return incoming ?? { method: request.method, headers: Object.fromEntries(request.headers) };
 }

@@ -28,13 +28,13 @@ export class ReplyHeaders {
 }
 
 /** A text is sent as UTF-8. Bytes are not copied, so they must not change afterwards. */
-export type Chunk = string | Uint8Array;
+export type BodyChunk = string | Uint8Array;
 
 export type Reply = {
   readonly status: number;
   /** Lazy layers add to them, so replies cannot share them. The transport adds the length. */
   readonly headers: ReplyHeaders;
-  readonly body: readonly Chunk[] | ReadableStream<Uint8Array> | null;
+  readonly body: readonly BodyChunk[] | ReadableStream<Uint8Array> | null;
 };
 
 export function headerMap(headers: Readonly<Record<string, string>>): ReplyHeaders {
@@ -78,7 +78,7 @@ export function toResponse({ status, headers, body }: Reply): Response {
   return new Response(content, { status, headers: plain });
 }
 
-function joined(chunks: readonly Chunk[]): string | Uint8Array<ArrayBuffer> {
+function joined(chunks: readonly BodyChunk[]): string | Uint8Array<ArrayBuffer> {
   if (chunks.length === 1) return chunks[0] as string | Uint8Array<ArrayBuffer>;
   return Buffer.concat(chunks.map((chunk) => (typeof chunk === 'string' ? Buffer.from(chunk) : chunk)));
 }

@@ -1,8 +1,8 @@
 import type { IncomingMessage } from 'node:http';
 import { type ClientId, getScheduler, identifyClient, type MemoryBudget } from '@muster/admission';
-import { type Clock, Collector, EMPTY_BYTES } from '@muster/base';
+import { ByteCollector, type Clock, EMPTY_BYTES } from '@muster/base';
 import type { Context } from 'hono';
-import type { RequestHead } from './exchange.ts';
+import type { IncomingHead } from './exchange.ts';
 import { nodeEnv } from './node-bindings.ts';
 
 export type BodyFailure =
@@ -17,12 +17,12 @@ export type BodyOptions = { readonly maxBytes: number; readonly budget: MemoryBu
 const LARGE_BYTES = 128 * 1024;
 
 /** Identifies the connection. Under HTTP/2, each request has a socket object of its own, with the connection as `parent`. */
-function getConnection(req: RequestHead): object {
+function getConnection(req: IncomingHead): object {
   return (req.socket as { readonly parent?: object }).parent ?? req.socket;
 }
 
 /** Identifies the client whose budget a request is charged to. */
-export function getClientId(req: RequestHead): ClientId {
+export function getClientId(req: IncomingHead): ClientId {
   return identifyClient(req.socket, getConnection(req));
 }
 
@@ -42,7 +42,7 @@ export function readRequestBody(
   done: (body: Uint8Array | BodyFailure) => void,
 ): void {
   const announced = Number(req.headers['content-length'] ?? Number.NaN);
-  let collector: Collector | undefined;
+  let collector: ByteCollector | undefined;
   let whole: Uint8Array | undefined;
   let over = false;
   const finish = (body: Uint8Array | BodyFailure): void => {
@@ -58,7 +58,7 @@ export function readRequestBody(
       whole = chunk;
       return;
     }
-    collector ??= new Collector(
+    collector ??= new ByteCollector(
       Math.min(announced || maxBytes, maxBytes),
       budget.share(getClientId(req), () => finish({ why: 'crowded' })),
     );

@@ -11,7 +11,7 @@ import { ClientPort, ConnectionLimiter } from '../../../http-server/src/index.ts
 import { testGateway } from '../../test/gateway-harness.ts';
 import { gatewayLimits } from '../limits/gateway-limits.ts';
 import { RatePolicy } from '../rate/rate-policy.ts';
-import type { RequestHead } from './exchange.ts';
+import type { IncomingHead } from './exchange.ts';
 import { OriginPolicy } from './origin-policy.ts';
 
 type Headers = Record<string, string>;
@@ -65,7 +65,7 @@ async function exhaustedGateway(t: TestContext) {
 }
 
 /** A header stands in for a verified client certificate. */
-function certified<Request extends RequestHead>(req: Request): Request {
+function certified<Request extends IncomingHead>(req: Request): Request {
   const CN = req.headers['x-common-name'];
   Object.defineProperty(req.socket, 'authorized', { value: CN !== undefined, configurable: true });
   Object.defineProperty(req.socket, 'getPeerCertificate', {

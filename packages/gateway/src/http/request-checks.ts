@@ -6,7 +6,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 import { isForwarded } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import type { RatePolicy, TightestVerdict } from '../rate/rate-policy.ts';
 import type { RawHeaders } from './cors.ts';
 import { etcdSocketToken, etcdToken, getCommonName, readBearerToken, socketToken } from './credentials.ts';
@@ -45,7 +45,7 @@ export const RULES = {
   grpc: {},
 } as const satisfies Record<string, Rules>;
 
-export type Refusal = {
+export type RequestRefusal = {
   readonly reason: 'host' | 'origin' | 'certificate' | 'duplicate' | 'rate';
   readonly status: number;
   readonly text: string;
@@ -55,7 +55,7 @@ export type Refusal = {
 
 /** Each transport renders a refusal in its own format. `headers` go into the response in any case. */
 type Verdict = {
-  readonly refusal?: Refusal;
+  readonly refusal?: RequestRefusal;
   readonly headers?: RawHeaders | undefined;
   /** The token that stands for the client's certificate. A token in the request takes precedence. */
   readonly certificate?: string | undefined;
@@ -71,12 +71,12 @@ type CheckedRequest = {
 type Identities = { toToken(commonName: string): string; readonly accounts: { has(user: string): boolean } };
 
 const PASSED: Verdict = {};
-const NAMED_CERTIFICATE: Refusal = {
+const NAMED_CERTIFICATE: RequestRefusal = {
   reason: 'certificate',
   status: 400,
   text: 'CommonName of client sending a request against gateway will be ignored and not used as expected\n',
 };
-const DUPLICATE: Refusal = {
+const DUPLICATE: RequestRefusal = {
   reason: 'duplicate',
   status: 503,
   text: 'a request with this X-Attempt-Id has arrived before and may have been applied: give each attempt a new id',
@@ -156,7 +156,7 @@ export class RequestChecks {
   /** Returns the check for a further port that only reads the store. It shares the rate limit with this one. */
   forReadsOn(urls: readonly string[]) {
     const checks = new RequestChecks(this.originPolicy.forPort(urls), this.#rate);
-    return (request: CheckedRequest, token: string | undefined, waits: boolean): Refusal | undefined =>
+    return (request: CheckedRequest, token: string | undefined, waits: boolean): RequestRefusal | undefined =>
       checks.check({ foreignReads: true, rateByToken: () => token }, request, '', waits ? 'wait' : '')
         .refusal;
   }
@@ -172,7 +172,7 @@ export class RequestChecks {
   }
 
   /** Charges a gRPC call's rate. Health checks are exempt. So are trusted gateways, which limit their clients themselves. */
-  admitCall(caller: CallOptions, path: string, isTrusted: (address: string) => boolean) {
+  admitCall(caller: EtcdCallOptions, path: string, isTrusted: (address: string) => boolean) {
     if (this.#rate === undefined || path.startsWith('/grpc.health.')) return true;
     return isTrusted(caller.source ?? '') || this.#rate.admit(caller, path);
   }

@@ -1,5 +1,5 @@
 import type { Readable } from 'node:stream';
-import { Collector } from '@muster/base';
+import { ByteCollector } from '@muster/base';
 
 /** Shorter pieces are joined until they have this size. */
 const PIECE_BYTES = 1024;
@@ -10,7 +10,7 @@ const PIECE_BYTES = 1024;
  */
 export function coalesceUnread(body: Readable): void {
   const { push } = body;
-  let held: Collector | undefined;
+  let held: ByteCollector | undefined;
   const release = (): boolean => {
     if (held === undefined) return true;
     // The collector's own buffer may be mostly empty.
@@ -26,7 +26,7 @@ export function coalesceUnread(body: Readable): void {
     }
     if (!listens) body.on('resume', release);
     listens = true;
-    held ??= new Collector(2 * PIECE_BYTES);
+    held ??= new ByteCollector(2 * PIECE_BYTES);
     held.push(piece);
     return held.length < PIECE_BYTES || release();
   };

@@ -12,13 +12,13 @@ import {
   type OidcIssuer,
   toRuleUser,
 } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import { decodeJwt, decodeProtectedHeader, errors, type JWTPayload, jwtVerify } from 'jose';
 import { queueSignature, withoutCredentials } from '../tokens/token-checker.ts';
 import { SKEW_SECONDS } from '../tokens/token-format.ts';
 import type { Accounts } from './accounts.ts';
 import { explainNoRule, findOtherPurpose, namePerson, quote } from './claims.ts';
-import { IssuerKeys, identifyKeys, type KeyOptions } from './issuer-keys.ts';
+import { type IssuerKeyOptions, IssuerKeys, identifyKeys } from './issuer-keys.ts';
 import { hasLoginEnded, toKeyId, toRuleId } from './login-ids.ts';
 
 const CERTIFICATE = 'certificate.';
@@ -39,7 +39,7 @@ const WITHDRAWN = invalid(
   "the token's key or rule has changed since it was accepted: send it again, or get a new one",
 );
 
-export type Identity = {
+export type ExternalIdentity = {
   /** The user whose permissions apply. */
   readonly user: string;
   /** The person or the service, for events and the log. */
@@ -62,12 +62,12 @@ type Proof = {
 
 export class Identities {
   readonly accounts: Accounts;
-  readonly #options: KeyOptions;
+  readonly #options: IssuerKeyOptions;
   readonly #secret = randomBytes(32);
   readonly #signatures: Limiter;
-  readonly #known = new Map<string, Identity>();
+  readonly #known = new Map<string, ExternalIdentity>();
   /** The tokens for which watches may be open. */
-  readonly #watched = new Map<Identity, AbortController>();
+  readonly #watched = new Map<ExternalIdentity, AbortController>();
   /** The user of each open watch whose roles a gateway copies to a user of its own in etcd. */
   readonly #watchers = new Set<{ readonly user: string }>();
   #keys = new Map<OidcIssuer, IssuerKeys>();
@@ -75,7 +75,7 @@ export class Identities {
   readonly #stopReviews: () => void;
 
   /** It follows the issuers' keys until it is closed. */
-  constructor(accounts: Accounts, options: KeyOptions) {
+  constructor(accounts: Accounts, options: IssuerKeyOptions) {
     this.accounts = accounts;
     this.#options = options;
     this.#signatures = new Limiter(LIMITS.tokenChecks, options.clock);
@@ -113,7 +113,7 @@ export class Identities {
   }
 
   /** Returns the identity of a token that was accepted before, and is still valid. */
-  recall(token: string): Identity | undefined {
+  recall(token: string): ExternalIdentity | undefined {
     const identity = this.#known.get(token);
     if (identity === undefined || this.#findRefusal(identity) === undefined) return identity;
     this.#known.delete(token);
@@ -124,7 +124,10 @@ export class Identities {
    * Checks a token. The result is `undefined` for an issuer's token while authentication is off. Fails with INVALID_AUTH_TOKEN,
    * with PERMISSION_DENIED if no rule matches, or because the store or the issuer cannot be asked. It waits only at first sight.
    */
-  identify(token: string, options: CallOptions): Identity | undefined | Promise<Identity | undefined> {
+  identify(
+    token: string,
+    options: EtcdCallOptions,
+  ): ExternalIdentity | undefined | Promise<ExternalIdentity | undefined> {
     const known = this.recall(token);
     if (known) return known;
     if (!token.startsWith(CERTIFICATE)) return this.#verify(token, options);
@@ -140,7 +143,9 @@ export class Identities {
    * Names the client of a call, with the user whose roles it may read. Resolves with `undefined` unless a certificate or an
    * issuer's token makes it a user. Rejects as `identify` does.
    */
-  async describe(call: CallOptions): Promise<{ readonly name: string; readonly user: string } | undefined> {
+  async describe(
+    call: EtcdCallOptions,
+  ): Promise<{ readonly name: string; readonly user: string } | undefined> {
     const { token = '' } = call;
     if (!this.covers(token) && !this.#isIssued(token)) return undefined;
     const identity = await this.identify(token, withoutCredentials(call));
@@ -158,7 +163,7 @@ export class Identities {
   }
 
   /** Resolves with when the login of a call expires, and with the ids of its key or rules. Rejects as `identify` does. */
-  async findLifetime(call: CallOptions): Promise<Lifetime> {
+  async findLifetime(call: EtcdCallOptions): Promise<Lifetime> {
     const { token, certificate } = call;
     if (token === undefined ? call.certificateName : token.startsWith(CERTIFICATE)) {
       if (certificate === undefined) throw new KvError('INVALID_AUTH_TOKEN');
@@ -183,7 +188,7 @@ export class Identities {
   }
 
   /** Returns a signal that fires with a `KvError` within a second after the identity's token has ended. */
-  follow(identity: Identity): AbortSignal | undefined {
+  follow(identity: ExternalIdentity): AbortSignal | undefined {
     if (!identity.proof) return undefined;
     const ended = this.#watched.getOrInsertComputed(identity, () => new AbortController());
     setMaxListeners(0, ended.signal);
@@ -198,14 +203,14 @@ export class Identities {
   }
 
   /** Resolves with the issuers at which people can sign in. */
-  async listSignIns(options: CallOptions): Promise<readonly OidcIssuer[]> {
+  async listSignIns(options: EtcdCallOptions): Promise<readonly OidcIssuer[]> {
     if (this.accounts.access === undefined) await this.accounts.refresh(options);
     const issuers = [...this.#followIssuers()].filter(([{ rules }]) => rules.some((rule) => !rule.service));
     await Promise.all(issuers.map(([, keys]) => keys.hasSignIn ?? keys.fetchIfDue()));
     return issuers.filter(([, keys]) => keys.hasSignIn !== false).map(([issuer]) => issuer);
   }
 
-  async #verify(token: string, options: CallOptions): Promise<Identity | undefined> {
+  async #verify(token: string, options: EtcdCallOptions): Promise<ExternalIdentity | undefined> {
     const claims = decodeClaims(token);
     if (claims === undefined) throw new KvError('INVALID_AUTH_TOKEN');
 
@@ -231,7 +236,12 @@ export class Identities {
   }
 
   /** Checks the signature with the issuer's known keys, and then with freshly fetched ones. */
-  async #prove(token: string, claims: JWTPayload, issuer: OidcIssuer, options: CallOptions): Promise<Proof> {
+  async #prove(
+    token: string,
+    claims: JWTPayload,
+    issuer: OidcIssuer,
+    options: EtcdCallOptions,
+  ): Promise<Proof> {
     const keys = this.#keys.get(issuer) as IssuerKeys;
     const check = async () => {
       await keys.load();
@@ -299,7 +309,7 @@ export class Identities {
   }
 
   /** Returns why a token that was accepted is not valid any more. */
-  #findRefusal({ proof }: Identity): KvError | undefined {
+  #findRefusal({ proof }: ExternalIdentity): KvError | undefined {
     const { access } = this.accounts;
     if (proof === undefined || typeof access !== 'object') return undefined;
     if (proof.access !== access) {
@@ -316,7 +326,7 @@ export class Identities {
     return proof.keys.fingerprint(proof.kid) === proof.fingerprint ? undefined : WITHDRAWN;
   }
 
-  #remember(token: string, identity: Identity): Identity {
+  #remember(token: string, identity: ExternalIdentity): ExternalIdentity {
     setRecent(this.#known, token, identity, REMEMBERED_MAX);
     return identity;
   }

@@ -3,8 +3,8 @@ import { type Clock, onAbort, utf8Text } from '@muster/base';
 import { ERRORS, isPerson, KvError, suggestAccessLine, suggestUserLine } from '@muster/contract';
 import { NO_HEADER } from '@muster/etcd';
 import {
-  type CallOptions,
   type EtcdApi,
+  type EtcdCallOptions,
   listAccesses,
   pendingWatch,
   type RequestOp,
@@ -12,13 +12,17 @@ import {
   type WatchRequest,
   type WatchSink,
 } from '@muster/kv';
-import { type Call, interceptCalls } from '../tokens/scoped-api.ts';
+import { type ApiFunction, interceptCalls } from '../tokens/scoped-api.ts';
 import { toCanceled, wrapHandle } from '../tokens/scoped-watches.ts';
 import { withoutCredentials } from '../tokens/token-checker.ts';
-import type { Identities, Identity } from './identities.ts';
+import type { ExternalIdentity, Identities } from './identities.ts';
 
 /** `identity` is absent while authentication is off. */
-type Acting = { readonly identity: Identity | undefined; readonly call: CallOptions; readonly user?: string };
+type Acting = {
+  readonly identity: ExternalIdentity | undefined;
+  readonly call: EtcdCallOptions;
+  readonly user?: string;
+};
 
 const PROBE_TIMEOUT_MS = 5000;
 
@@ -58,10 +62,10 @@ export function acceptIdentities(
 }
 
 /** Returns the options with which the store is called for a covered token, as its `nth` user. It waits only if it must, to keep calls in order. */
-export function actAs(identities: Identities, options: CallOptions, nth = 0): Acting | Promise<Acting> {
+export function actAs(identities: Identities, options: EtcdCallOptions, nth = 0): Acting | Promise<Acting> {
   const { token, login } = options;
   const anonymous = withoutCredentials(options);
-  const act = (identity: Identity | undefined): Acting | Promise<Acting> => {
+  const act = (identity: ExternalIdentity | undefined): Acting | Promise<Acting> => {
     if (identity === undefined) return { identity, call: anonymous };
     const user = identity.proof?.users?.[nth] ?? identity.user;
     if (login && !login.isProven) {
@@ -82,10 +86,10 @@ export function actAs(identities: Identities, options: CallOptions, nth = 0): Ac
 /** Tries a call as each of a token's users until one is permitted. It repeats the call once if this server's login has ended. */
 async function callAs(
   identities: Identities,
-  options: CallOptions,
+  options: EtcdCallOptions,
   method: string,
   request: unknown,
-  send: Call,
+  send: ApiFunction,
 ) {
   let nth = 0;
   let isRepeated = false;
@@ -110,33 +114,43 @@ async function callAs(
 }
 
 /** Whether the identity has an `nth` user, who might be permitted what has failed with `error`. */
-function mayTryAs({ proof }: Identity, nth: number, error: unknown): boolean {
+function mayTryAs({ proof }: ExternalIdentity, nth: number, error: unknown): boolean {
   return KvError.from(error).code === 'PERMISSION_DENIED' && Boolean(proof?.users?.[nth]);
 }
 
 async function* saveAs(
   { chooseApi, identities }: Layer,
-  options: CallOptions,
+  options: EtcdCallOptions,
 ): ReturnType<EtcdApi['snapshot']> {
   const { call } = await actAs(identities, options);
   yield* chooseApi(call).snapshot(call);
 }
 
 /** Returns whether the store has refused a login that this server made for the client, and then drops that. */
-function forgetIfEnded({ accounts }: Identities, user = '', { token }: CallOptions, error: unknown): boolean {
+function forgetIfEnded(
+  { accounts }: Identities,
+  user = '',
+  { token }: EtcdCallOptions,
+  error: unknown,
+): boolean {
   if (token === undefined || KvError.from(error).row.http !== 401) return false;
   accounts.forget?.(user, token);
   return true;
 }
 
 type Layer = {
-  readonly chooseApi: (call: CallOptions) => EtcdApi;
+  readonly chooseApi: (call: EtcdCallOptions) => EtcdApi;
   readonly identities: Identities;
   readonly clock: Clock;
 };
 
 /** The watch ends when its token does, or its user's permission. */
-function watchAs(layer: Layer, request: WatchRequest, sink: WatchSink, options: CallOptions): WatchHandle {
+function watchAs(
+  layer: Layer,
+  request: WatchRequest,
+  sink: WatchSink,
+  options: EtcdCallOptions,
+): WatchHandle {
   const { chooseApi, identities, clock } = layer;
   const open = ({ identity, user, call }: Acting): WatchHandle => {
     const api = chooseApi(call);
@@ -195,13 +209,13 @@ function watchAs(layer: Layer, request: WatchRequest, sink: WatchSink, options: 
 async function chooseWatchUser(
   { chooseApi, identities }: Layer,
   request: WatchRequest,
-  options: CallOptions,
+  options: EtcdCallOptions,
 ): Promise<Acting> {
   // A gateway's login may have ended unnoticed, and only a call can be repeated with a new one.
   if (identities.accounts.forget && !identities.accounts.takesTokens) {
     const probe = { key: request.key, countOnly: true, serializable: true };
-    const read: Call = (call) =>
-      chooseApi({}).range(probe, { ...(call as CallOptions), timeoutMs: PROBE_TIMEOUT_MS });
+    const read: ApiFunction = (call) =>
+      chooseApi({}).range(probe, { ...(call as EtcdCallOptions), timeoutMs: PROBE_TIMEOUT_MS });
     await callAs(identities, options, 'range', probe, read).catch(() => {});
   }
 
@@ -216,7 +230,7 @@ async function chooseWatchUser(
 /** Adds to a refusal the line of the access file that would permit the request. */
 function explain(
   { accounts }: Identities,
-  { user, proof }: Identity,
+  { user, proof }: ExternalIdentity,
   thrown: unknown,
   method: string,
   request: unknown,

@@ -14,7 +14,7 @@ const COOLDOWN_MS = 3000;
 const TIMEOUT_MS = 3000;
 const DOCUMENT_BYTES_MAX = 1024 * 1024;
 
-export type KeyOptions = {
+export type IssuerKeyOptions = {
   readonly clock: Clock;
   readonly log: Log<'info' | 'warn'>;
   /** By an issuer's URL, the file of the bearer token without which it does not show its keys. */
@@ -35,7 +35,7 @@ export class IssuerKeys {
   /** Whether people can sign in there. It is absent until the discovery document has been read. */
   hasSignIn: boolean | undefined;
   readonly #issuer: Location;
-  readonly #options: KeyOptions;
+  readonly #options: IssuerKeyOptions;
   #resolver: ReturnType<typeof createLocalJWKSet> | undefined;
   #fingerprints = new Map<string | undefined, string>();
   #fetching: Promise<void> | undefined;
@@ -43,7 +43,7 @@ export class IssuerKeys {
   #dueAtMs = Number.NEGATIVE_INFINITY;
   #cooledAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(issuer: Location, options: KeyOptions) {
+  constructor(issuer: Location, options: IssuerKeyOptions) {
     this.#issuer = issuer;
     this.#options = options;
     const stored = options.keyStore?.get(identifyKeys(issuer));

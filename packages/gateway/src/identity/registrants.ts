@@ -1,13 +1,13 @@
 /** Tells the registry which login makes a call, and whether that login still exists. */
 import { type CurrentUser, isRefusal, toClientUser } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import type { Registrants } from '@muster/registry';
 import type { Identities } from './identities.ts';
 
 export function createRegistrants(
   role: 'member' | 'gateway',
   identities: Identities,
-  findUser: (call: CallOptions) => Promise<CurrentUser>,
+  findUser: (call: EtcdCallOptions) => Promise<CurrentUser>,
 ): Registrants {
   const { accounts } = identities;
   return {

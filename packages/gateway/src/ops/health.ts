@@ -1,13 +1,13 @@
 /** etcd's health endpoints: `/health`, `/livez` and `/readyz`. */
 
 import { GrpcCode, KvError, permitted, unless } from '@muster/contract';
-import type { CallOptions, EtcdApi, StatusResult } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions, StatusResult } from '@muster/kv';
 import { PROBE_KEY } from '../rate/rate-exempt.ts';
 
 /** `reason` is empty when the member is healthy. */
-export type Health = { readonly ok: boolean; readonly reason: string };
+type MemberHealth = { readonly ok: boolean; readonly reason: string };
 
-type ProbeOptions = CallOptions & { readonly isEnablingAuth?: (() => boolean) | undefined };
+type ProbeOptions = EtcdCallOptions & { readonly isEnablingAuth?: (() => boolean) | undefined };
 
 type HealthQuery = {
   /** Alarms to ignore, such as `NOSPACE`. */
@@ -34,7 +34,11 @@ async function read(api: EtcdApi, serializable: boolean, options: ProbeOptions):
 }
 
 /** Implements `/health`: checks the alarms, then the leader, then a read. */
-export async function checkHealth(api: EtcdApi, query: HealthQuery, options: ProbeOptions): Promise<Health> {
+export async function checkHealth(
+  api: EtcdApi,
+  query: HealthQuery,
+  options: ProbeOptions,
+): Promise<MemberHealth> {
   try {
     const answer = await permitted(api.alarm({ action: 'get', memberId: 0n, alarm: 'none' }, options));
     const excluded = new Set(query.exclude);
@@ -61,7 +65,7 @@ function findDiskError({ errors }: StatusResult): string | undefined {
   return errors.find((error) => !error.startsWith('memberID:') && !error.startsWith('etcdserver: '));
 }
 
-const unhealthy = (reason: string): Health => ({ ok: false, reason });
+const unhealthy = (reason: string): MemberHealth => ({ ok: false, reason });
 
 /** Resolves if the check passes, and rejects with the reason otherwise. */
 type Check = (api: EtcdApi, options: ProbeOptions) => Promise<void>;
@@ -85,9 +89,9 @@ const nonLearner: Check = async (api, options) => {
   if ((await permitted(api.status(options)))?.isLearner) throw new Error('not supported for learner');
 };
 
-export type Checks = readonly (readonly [name: string, check: Check])[];
+export type NamedChecks = readonly (readonly [name: string, check: Check])[];
 
-export const CHECKS_BY_PATH: Readonly<Record<string, Checks>> = {
+export const CHECKS_BY_PATH: Readonly<Record<string, NamedChecks>> = {
   '/livez': [['serializable_read', serializableRead]],
   '/readyz': [
     ['data_corruption', dataCorruption],
@@ -102,7 +106,7 @@ type ChecksQuery = { readonly verbose: boolean; readonly exclude: readonly strin
 
 /** Runs the checks concurrently. `text` is the response body; it lists them on failure or with `verbose`. */
 export async function runChecks(
-  checks: Checks,
+  checks: NamedChecks,
   query: ChecksQuery,
   run: (name: string, check: Check) => Promise<void>,
 ): Promise<{ readonly ok: boolean; readonly text: string }> {

@@ -9,7 +9,7 @@ import { type Context, type Handler, Hono } from 'hono';
 import { staticCredentials } from '../http/credentials.ts';
 import { getRequestHead, nodeEnv } from '../http/node-bindings.ts';
 import type { RequestChecks } from '../http/request-checks.ts';
-import { ALARMS, CHECKS_BY_PATH, type Checks, checkHealth, runChecks } from './health.ts';
+import { ALARMS, CHECKS_BY_PATH, checkHealth, type NamedChecks, runChecks } from './health.ts';
 import type { Metrics } from './metrics.ts';
 import { SharedProbes } from './shared-probes.ts';
 
@@ -75,7 +75,7 @@ export function opsRoutes(deps: OpsOptions, checks: RequestChecks): Hono {
     c.header('Access-Control-Expose-Headers', 'X-Store-Epoch');
     return next();
   });
-  const answer = async (c: Context, checks: Checks): Promise<Response> => {
+  const answer = async (c: Context, checks: NamedChecks): Promise<Response> => {
     const query = { verbose: c.req.query('verbose') !== undefined, exclude: c.req.queries('exclude') ?? [] };
     const results = runChecks(checks, query, (name, check) => probes.run(name, () => check(api, options)));
     const { ok, text } = await probes.queued(c, results);

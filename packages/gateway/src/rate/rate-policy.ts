@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { clientAddress, type Ledger, RateLimiter, type RateVerdict, type Refusals } from '@muster/admission';
 import { type Clock, setRecent } from '@muster/base';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import { type LedgerOptions, openLedger } from './ledger.ts';
 import { RATE_EXEMPT_CALLS } from './rate-exempt.ts';
 
@@ -82,7 +82,7 @@ export class RatePolicy {
 
   /** Charges a gRPC call and returns whether it may run. If that depends on its request, the result is a test for it. */
   admit(
-    { source: address, token, certificateName }: CallOptions,
+    { source: address, token, certificateName }: EtcdCallOptions,
     path: string,
   ): boolean | ((request: unknown) => boolean) {
     const certified = this.#options.authEnabled?.() ? certificateName : undefined;

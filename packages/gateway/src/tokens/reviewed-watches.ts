@@ -1,13 +1,13 @@
 /** etcd checks a watch only when it creates it. A gateway in front of etcd checks it again whenever users or roles have changed. */
 import { type Clock, onAbort, sleep } from '@muster/base';
 import { isRefusal, isScopedToken } from '@muster/contract';
-import type { CallOptions, EtcdApi, WatchHandle, WatchRequest, WatchSink } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions, WatchHandle, WatchRequest, WatchSink } from '@muster/kv';
 import { toCanceled, wrapHandle } from './scoped-watches.ts';
 
 /** etcd answers a question about its auth revision through its log. */
 const REVIEW_MS = 2000;
 const CHECKS_AT_A_TIME = 64;
-const CHECK: CallOptions = { timeoutMs: 5000 };
+const CHECK: EtcdCallOptions = { timeoutMs: 5000 };
 
 type Store = Pick<EtcdApi, 'watch' | 'txn'>;
 
@@ -52,7 +52,7 @@ class ReviewedWatches {
     this.#clock = clock;
   }
 
-  watch(request: WatchRequest, sink: WatchSink, options?: CallOptions): WatchHandle {
+  watch(request: WatchRequest, sink: WatchSink, options?: EtcdCallOptions): WatchHandle {
     if (options?.internal) return this.#api.watch(request, sink, options);
     const checkedAt = this.#revision;
     let open: OpenWatch | undefined;

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { utf8 } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
-import { ALL_PERMISSIONS, type CallOptions, type EtcdApi, type WatchResponse } from '@muster/kv';
-import type { FoundIssuer, Logins } from './issuers.ts';
+import { ALL_PERMISSIONS, type EtcdApi, type EtcdCallOptions, type WatchResponse } from '@muster/kv';
+import type { FoundIssuer, LoginStatus } from './issuers.ts';
 import { createScopedTokens } from './scoped-api.ts';
 
 import { signToken } from './token-format.ts';
@@ -16,10 +16,14 @@ const request = { key: utf8('flags/a') };
 /** A member that knows `known` of the issuer, and learns `current` when it catches up, as it does for every range. */
 function laggingMember() {
   const clock = new ManualClock();
-  const state = { known: ISSUER as FoundIssuer, current: ISSUER as FoundIssuer, reads: [] as CallOptions[] };
+  const state = {
+    known: ISSUER as FoundIssuer,
+    current: ISSUER as FoundIssuer,
+    reads: [] as EtcdCallOptions[],
+  };
   const catchUp = async () => void (state.known = state.current);
   const store = {
-    range: (_: unknown, options: CallOptions) =>
+    range: (_: unknown, options: EtcdCallOptions) =>
       catchUp().then(() => state.reads.push(options) && { header }),
     watch: () => ({ cancel() {} }),
   } as unknown as EtcdApi;
@@ -34,7 +38,7 @@ function laggingMember() {
       identify: async () => ({ name: 'backend', secret: ISSUER.secret }),
       header: () => header,
     },
-    {} as Logins,
+    {} as LoginStatus,
     clock,
   );
   const api = check({ ...store, ...issue(store) }) as EtcdApi;

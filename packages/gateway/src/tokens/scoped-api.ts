@@ -3,21 +3,21 @@ import { type Clock, toSpan, utf8, utf8Text } from '@muster/base';
 import { CONFIG_STORE_PREFIX, isScopedToken, KvError } from '@muster/contract';
 import { METHOD_ROWS } from '@muster/etcd';
 import type {
-  CallOptions,
   ConcurrencyApi,
   CreateTokenRequest,
   EtcdApi,
+  EtcdCallOptions,
   RangeRequest,
   TxnRequest,
 } from '@muster/kv';
 import { badRequest } from '../http/problem-details.ts';
-import type { Issuers, Logins } from './issuers.ts';
+import type { Issuers, LoginStatus } from './issuers.ts';
 import { described, explained, explainMissingSecret, ONLY_READS } from './refusals.ts';
 import { ScopedWatches } from './scoped-watches.ts';
-import { IGNORED, type Span, TokenChecker, withoutCredentials } from './token-checker.ts';
+import { IGNORED, type ReadSpan, TokenChecker, withoutCredentials } from './token-checker.ts';
 import { signToken, TOKEN_LIMITS } from './token-format.ts';
 
-export type Call = (...args: unknown[]) => Promise<unknown>;
+export type ApiFunction = (...args: unknown[]) => Promise<unknown>;
 type Layer = { readonly api: EtcdApi; readonly issuers: Issuers; readonly checker: TokenChecker };
 
 /**
@@ -25,7 +25,7 @@ type Layer = { readonly api: EtcdApi; readonly issuers: Issuers; readonly checke
  * read. All other methods are denied, also those that are added later. Every socket begins by asking for the status,
  * which tells no more than `/metrics` tells anybody.
  */
-const READS: Readonly<Record<string, (request: never) => readonly Span[] | undefined>> = {
+const READS: Readonly<Record<string, (request: never) => readonly ReadSpan[] | undefined>> = {
   range: (request: RangeRequest) => (request.renewLease === undefined ? [request] : undefined),
   txn: (request: TxnRequest) => collectSpans(request, []),
   status: () => [],
@@ -33,7 +33,7 @@ const READS: Readonly<Record<string, (request: never) => readonly Span[] | undef
 };
 
 /** Returns two layers. `issue` has `createToken`, and `check`, which belongs outside it, has the calls that accept its tokens. */
-export function createScopedTokens(issuers: Issuers, logins: Logins, clock: Clock) {
+export function createScopedTokens(issuers: Issuers, logins: LoginStatus, clock: Clock) {
   const checker = new TokenChecker(issuers, logins, clock);
   return {
     issue: (api: EtcdApi) => ({ createToken: makeCreateToken({ api, issuers, checker }, clock) }),
@@ -62,22 +62,28 @@ const ACT_ROW = ['act', { servedBy: 'api', takesRequest: true }] as const;
 
 /** Returns the unary calls of the API that `chooseApi` returns. A call whose token is covered goes to `intercept` instead. */
 export function interceptCalls(
-  chooseApi: (options: CallOptions) => EtcdApi,
+  chooseApi: (options: EtcdCallOptions) => EtcdApi,
   covers: (token: string | undefined) => boolean,
-  intercept: (name: string, request: [unknown?], options: CallOptions, passOn: Call) => Promise<unknown>,
+  intercept: (
+    name: string,
+    request: [unknown?],
+    options: EtcdCallOptions,
+    passOn: ApiFunction,
+  ) => Promise<unknown>,
 ) {
   const calls: Record<string, unknown> = {};
   for (const [name, { servedBy, takesRequest }] of [...METHOD_ROWS, ACT_ROW]) {
     // A login is decided by its password, and clients send their old token with it.
     if (servedBy !== 'api' || !(name in chooseApi({})) || name === 'authenticate') continue;
     // Calls are looked up when they are made, because the test kit replaces one.
-    const call: Call = (...args) => (chooseApi(args.at(-1) ?? {})[name as keyof EtcdApi] as Call)(...args);
+    const call: ApiFunction = (...args) =>
+      (chooseApi(args.at(-1) ?? {})[name as keyof EtcdApi] as ApiFunction)(...args);
     calls[name] = takesRequest
-      ? (request: unknown, options?: CallOptions) =>
+      ? (request: unknown, options?: EtcdCallOptions) =>
           options && covers(options.token)
             ? intercept(name, [request], options, call)
             : call(request, options)
-      : (options?: CallOptions) =>
+      : (options?: EtcdCallOptions) =>
           options && covers(options.token) ? intercept(name, [], options, call) : call(options);
   }
   return calls;
@@ -94,7 +100,7 @@ export function withScopedRecipes(
 ): ConcurrencyApi {
   const calls = METHOD_ROWS.filter(([, { servedBy }]) => servedBy === 'concurrency').map(([name]) => [
     name,
-    (request: never, options?: CallOptions) =>
+    (request: never, options?: EtcdCallOptions) =>
       (isScopedToken(options?.token) || isOther(options?.token) ? recipes : remote)[
         name as keyof ConcurrencyApi
       ](request, options),
@@ -106,8 +112,8 @@ async function callScoped(
   { issuers, checker }: Layer,
   name: string,
   request: [unknown?],
-  options: CallOptions,
-  passOn: Call,
+  options: EtcdCallOptions,
+  passOn: ApiFunction,
 ): Promise<unknown> {
   const token = options.token as string;
   const claims = checker.readClaims(token);
@@ -117,7 +123,7 @@ async function callScoped(
     return passOn(...request, options).catch((error) => Promise.reject(explained(error, claims)));
   if (verified === IGNORED) return passOn(...request, withoutCredentials(options));
   if (spans === undefined) throw ONLY_READS;
-  const read = issuers.reader[name as keyof Issuers['reader']] as Call;
+  const read = issuers.reader[name as keyof Issuers['reader']] as ApiFunction;
   return read(...request, issuers.readAs(verified.name, withoutCredentials(options))).finally(() => {
     // A member catches up for a read, and may learn only then that the issuer has changed.
     const refusal = checker.findRefusal(verified, spans);
@@ -125,13 +131,13 @@ async function callScoped(
   });
 }
 
-async function* scopedSnapshot(layer: Layer, options: CallOptions): ReturnType<EtcdApi['snapshot']> {
+async function* scopedSnapshot(layer: Layer, options: EtcdCallOptions): ReturnType<EtcdApi['snapshot']> {
   const passedOn = await callScoped(layer, 'snapshot', [], options, async (passed) => passed);
-  yield* layer.api.snapshot(passedOn as CallOptions);
+  yield* layer.api.snapshot(passedOn as EtcdCallOptions);
 }
 
 /** Covers all compares and both branches, since the outcome of a compare reveals something about its keys. */
-function collectSpans({ compare, success, failure }: TxnRequest, spans: Span[]): Span[] | undefined {
+function collectSpans({ compare, success, failure }: TxnRequest, spans: ReadSpan[]): ReadSpan[] | undefined {
   for (const comparison of compare) spans.push(comparison);
   for (const op of [...success, ...failure]) {
     if (op.type === 'range') spans.push(op.range);
@@ -196,7 +202,7 @@ function reachesSecrets(prefix: string): boolean {
 }
 
 /** Reads each span as the caller, without getting any keys. Resolves with the header of a response. */
-async function requireReadable(api: EtcdApi, spans: readonly Span[], options: CallOptions) {
+async function requireReadable(api: EtcdApi, spans: readonly ReadSpan[], options: EtcdCallOptions) {
   const reads = await Promise.allSettled(
     spans.map((span) => api.range({ ...span, countOnly: true, uncounted: true }, options)),
   );

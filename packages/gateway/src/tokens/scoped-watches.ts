@@ -2,8 +2,8 @@ import { abortedWhen } from '@muster/admission';
 import { type Clock, onAbort, type Timer } from '@muster/base';
 import { KvError } from '@muster/contract';
 import {
-  type CallOptions,
   type EtcdApi,
+  type EtcdCallOptions,
   type WatchHandle,
   type WatchRequest,
   type WatchResponse,
@@ -38,7 +38,7 @@ export class ScopedWatches {
     this.#clock = clock;
   }
 
-  open(token: string, request: WatchRequest, sink: WatchSink, options: CallOptions): WatchHandle {
+  open(token: string, request: WatchRequest, sink: WatchSink, options: EtcdCallOptions): WatchHandle {
     const watch = new ScopedWatch(this, this.checker.readClaims(token), request, sink);
     // A sink gets its first response in a later iteration of the event loop.
     watch.start(token, options).catch((error) => this.#clock.defer(() => watch.end(KvError.from(error))));
@@ -118,7 +118,7 @@ class ScopedWatch implements WatchHandle {
     return this.#held?.firstRevision ?? this.#handle?.nextRevision ?? 0;
   }
 
-  async start(token: string, options: CallOptions): Promise<void> {
+  async start(token: string, options: EtcdCallOptions): Promise<void> {
     const { api, issuers, checker } = this.#all;
     this.#forgetSignal = onAbort(options.signal, () => this.cancel());
     // A stream outlives its watches, so its caller cannot say whether this one is still wanted.

@@ -1,8 +1,8 @@
 import { abortedWhen, getClientAddress, LIMITS, Limiter } from '@muster/admission';
 import { type Clock, toSpan, utf8TextOrUndefined } from '@muster/base';
 import { KvError } from '@muster/contract';
-import { type CallOptions, GrantedPermissions, type KeyPermissions } from '@muster/kv';
-import type { Issuer, Issuers, Logins } from './issuers.ts';
+import { type EtcdCallOptions, GrantedPermissions, type KeyPermissions } from '@muster/kv';
+import type { Issuers, LoginStatus, TokenIssuer } from './issuers.ts';
 import {
   EXPIRED,
   LOGIN_ENDED,
@@ -18,7 +18,7 @@ const REMEMBERED_CHARS_MAX = 8 * 1024 * 1024;
 const CHECK_TIMEOUT_MS = 10_000;
 
 /** What a range, a comparison or a watch reads. Without a revision, or with 0, it begins at the newest. */
-export type Span = {
+export type ReadSpan = {
   readonly key: Uint8Array;
   readonly rangeEnd?: Uint8Array;
   readonly revision?: number;
@@ -50,14 +50,14 @@ const timeoutError = () =>
 /** Checks scoped tokens. Each signature is verified once, with a permit, since forging is cheaper than verifying. */
 export class TokenChecker {
   readonly #issuers: Issuers;
-  readonly #logins: Logins;
+  readonly #logins: LoginStatus;
   readonly #clock: Clock;
   readonly #signatures: Limiter;
   /** The oldest comes first. */
   readonly #verified = new Map<string, Verified>();
   #chars = 0;
 
-  constructor(issuers: Issuers, logins: Logins, clock: Clock) {
+  constructor(issuers: Issuers, logins: LoginStatus, clock: Clock) {
     this.#logins = logins;
     this.#issuers = issuers;
     this.#clock = clock;
@@ -79,7 +79,7 @@ export class TokenChecker {
   }
 
   /** Returns why a verified token may not read all of `spans`, by the last known state of its issuer. */
-  findRefusal(token: Verified, spans: readonly Span[]): KvError | undefined {
+  findRefusal(token: Verified, spans: readonly ReadSpan[]): KvError | undefined {
     const issuer = this.#issuers.find(token.name);
     if (issuer === 'off') return undefined;
     if (issuer?.secret !== token.secret) return token === IGNORED ? WITHOUT_ISSUER : REVOKED;
@@ -99,8 +99,8 @@ export class TokenChecker {
   async admit(
     token: string,
     claims: Claims | undefined,
-    spans: readonly Span[],
-    options: CallOptions,
+    spans: readonly ReadSpan[],
+    options: EtcdCallOptions,
   ): Promise<Verified | undefined> {
     if (this.hasExpired(claims)) throw EXPIRED;
     const issuers = this.#issuers;
@@ -130,8 +130,8 @@ export class TokenChecker {
   async #check(
     token: string,
     claims: Claims,
-    spans: readonly Span[],
-    options: CallOptions,
+    spans: readonly ReadSpan[],
+    options: EtcdCallOptions,
   ): Promise<Verified | KvError | 'off'> {
     const issuer = this.#issuers.find(claims.sub as string);
     const verified = typeof issuer === 'object' && (await this.#verify(token, claims, issuer, options));
@@ -142,11 +142,11 @@ export class TokenChecker {
     return this.findRefusal(verified, spans) ?? verified;
   }
 
-  queued<T>(options: CallOptions, job: () => Promise<T>): Promise<T> {
+  queued<T>(options: EtcdCallOptions, job: () => Promise<T>): Promise<T> {
     return queueSignature(this.#signatures, options, job);
   }
 
-  #verify(token: string, claims: Claims, { secret }: Issuer, options: CallOptions) {
+  #verify(token: string, claims: Claims, { secret }: TokenIssuer, options: EtcdCallOptions) {
     return (
       this.#verified.get(token) ??
       this.queued(options, async () => {
@@ -178,7 +178,10 @@ export class TokenChecker {
 }
 
 /** Whether a span is one of a token's single keys, and reveals no value that was replaced before the token was made. */
-function isAmongKeys({ keys, rev = 0 }: Claims, { key, rangeEnd, revision, startRevision }: Span): boolean {
+function isAmongKeys(
+  { keys, rev = 0 }: Claims,
+  { key, rangeEnd, revision, startRevision }: ReadSpan,
+): boolean {
   if (keys === undefined || rangeEnd?.length) return false;
 
   // A watch may ask for the previous value of its first event.
@@ -187,7 +190,11 @@ function isAmongKeys({ keys, rev = 0 }: Claims, { key, rangeEnd, revision, start
 }
 
 /** Runs the making or checking of a signature with a permit. They share their threads with the log's writes. */
-export function queueSignature<T>(limiter: Limiter, options: CallOptions, job: () => Promise<T>): Promise<T> {
+export function queueSignature<T>(
+  limiter: Limiter,
+  options: EtcdCallOptions,
+  job: () => Promise<T>,
+): Promise<T> {
   const { caller, signal, timeoutMs = CHECK_TIMEOUT_MS } = options;
   const client = abortedWhen(
     { address: getClientAddress(options) ?? '', connection: caller?.connection },
@@ -199,9 +206,9 @@ export function queueSignature<T>(limiter: Limiter, options: CallOptions, job: (
 const CREDENTIALS = new Set(['token', 'login', 'certificateName', 'impersonate', 'internal']);
 
 /** Returns the options without anything that names a user or skips the checks. */
-export function withoutCredentials(options: CallOptions): CallOptions {
+export function withoutCredentials(options: EtcdCallOptions): EtcdCallOptions {
   // Every call with a certificate or an issuer's token comes here, and a rest pattern is slow.
   const rest: Record<string, unknown> = {};
-  for (const name in options) if (!CREDENTIALS.has(name)) rest[name] = options[name as keyof CallOptions];
+  for (const name in options) if (!CREDENTIALS.has(name)) rest[name] = options[name as keyof EtcdCallOptions];
   return rest;
 }

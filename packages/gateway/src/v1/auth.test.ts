@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { ERRORS, KvError } from '@muster/contract';
-import type { CallOptions, EtcdApi, WatchSink } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions, WatchSink } from '@muster/kv';
 import { GOOD, READER, tokenApi } from '../../test/token-api.ts';
 import { json, putJson, serveV1, type TestServer, testV1, Watcher } from '../../test/v1-harness.ts';
 
@@ -188,10 +188,10 @@ test('a gateway without a login of its own shows the members to whoever may see 
   // A cluster behind it knows of no calls that are the gateway's own.
   const strict = (api: EtcdApi): EtcdApi => {
     const checked = tokenApi(api);
-    const asks = (options: CallOptions | undefined) => ({ ...options, internal: false });
+    const asks = (options: EtcdCallOptions | undefined) => ({ ...options, internal: false });
     return Object.assign(Object.create(checked) as EtcdApi, {
-      status: (options?: CallOptions) => checked.status(asks(options)),
-      memberList: (request: { linearizable: boolean }, options?: CallOptions) =>
+      status: (options?: EtcdCallOptions) => checked.status(asks(options)),
+      memberList: (request: { linearizable: boolean }, options?: EtcdCallOptions) =>
         checked.memberList(request, asks(options)),
     });
   };

@@ -6,7 +6,7 @@ import { getScheduler, MemoryBudget } from '@muster/admission';
 import { utf8 } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
-import type { CallOptions, RangeRequest } from '@muster/kv';
+import type { EtcdCallOptions, RangeRequest } from '@muster/kv';
 import { servicesPrefix } from '@muster/services';
 import { countParses } from '../../test/parses.ts';
 import { putJson, serveV1, testV1 } from '../../test/v1-harness.ts';
@@ -78,7 +78,7 @@ test('all renewals of a batch share one deadline', async () => {
     wrap: (api) =>
       Object.assign(api, {
         // The store needs 400 ms for a renewal.
-        leaseKeepAlive: ({ id }: { id: bigint }, { timeoutMs = 0 }: CallOptions = {}) =>
+        leaseKeepAlive: ({ id }: { id: bigint }, { timeoutMs = 0 }: EtcdCallOptions = {}) =>
           new Promise((resolve, reject) => {
             if (timeoutMs < 400) clock.schedule(timeoutMs, () => reject(new KvError('TIMEOUT')));
             else clock.schedule(400, () => resolve({ header: {}, id, ttlSeconds: 5 }));
@@ -182,7 +182,7 @@ test('a page that is evicted while it waits for the store ends its read, which w
   for (let i = 0; i < 9; i++) await api.put({ key: utf8(`k${i}`), value: new Uint8Array(100_000) });
   const range = api.range.bind(api);
   const over: (boolean | undefined)[] = [];
-  t.mock.method(api, 'range', (request: RangeRequest, call?: CallOptions) => {
+  t.mock.method(api, 'range', (request: RangeRequest, call?: EtcdCallOptions) => {
     if (over.length === 7) budget.share({ address: 'other', connection: {} }, () => {}).hold(400_000);
     over.push(call?.caller?.aborted);
     return range(request);

@@ -2,18 +2,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KvError } from '@muster/contract';
-import type { CallOptions, EtcdApi } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions } from '@muster/kv';
 import { testV1 } from '../../test/v1-harness.ts';
 
 function gateway(isStatusForRoot: boolean) {
-  const lookups: CallOptions[] = [];
+  const lookups: EtcdCallOptions[] = [];
   const { ask } = testV1({
     wrap: (api) => {
-      const asUser = (options: CallOptions = {}) =>
+      const asUser = (options: EtcdCallOptions = {}) =>
         options.token ? api.status() : Promise.reject(new KvError('USER_EMPTY'));
       const instead: Record<string | symbol, unknown> = {
-        memberList: (_: unknown, options: CallOptions) => asUser(options),
-        status: (options: CallOptions) => {
+        memberList: (_: unknown, options: EtcdCallOptions) => asUser(options),
+        status: (options: EtcdCallOptions) => {
           lookups.push(options);
           return isStatusForRoot ? Promise.reject(new KvError('PERMISSION_DENIED')) : asUser(options);
         },

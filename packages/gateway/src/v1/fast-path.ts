@@ -3,14 +3,14 @@
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
 import { drainedOrClosed, type Log } from '@muster/base';
 import { abortOnError } from '../http/error-boundary.ts';
-import type { FastPathResponder, RequestHead } from '../http/exchange.ts';
+import type { FastPathResponder, IncomingHead } from '../http/exchange.ts';
 import type { Reply } from '../http/reply.ts';
 import { normalizeTarget, targetError } from '../http/request-target.ts';
 import type { V1Handler } from './http-handler.ts';
 
 /** The result takes a request under `/v1`. It returns false, without any effect, if `node:http` must serve it. */
 export function fastPathAdapter(handler: V1Handler, log: Log<'error'>) {
-  return (req: RequestHead, body: Buffer, res: FastPathResponder): boolean => {
+  return (req: IncomingHead, body: Buffer, res: FastPathResponder): boolean => {
     const target = normalizeTarget(req.url as string);
     // A watch has no end, so it needs `serializePipelined` to notice a client that has left behind pipelined requests.
     if (target.startsWith('/v1/watch') || targetError(target) !== undefined) return false;
@@ -33,7 +33,7 @@ class FastPathRequest {
   readonly #res: FastPathResponder;
   #signal: AbortSignal | undefined;
 
-  constructor({ method, headers }: RequestHead, target: string, res: FastPathResponder) {
+  constructor({ method, headers }: IncomingHead, target: string, res: FastPathResponder) {
     this.method = method;
     this.url = `http://localhost${target}`;
     this.headers = { get: (name) => headers[name.toLowerCase()] ?? null };

@@ -10,7 +10,7 @@ import { addRestCors, NOT_EMBEDDED } from '../http/cors.ts';
 import { getRequestHead, type NodeEnv } from '../http/node-bindings.ts';
 import { problemResponse } from '../http/problem-details.ts';
 import { emptyReply, type Reply, ReplyHeaders, setHeaders, textReply } from '../http/reply.ts';
-import { type Refusal, type RequestChecks, RULES } from '../http/request-checks.ts';
+import { type RequestChecks, type RequestRefusal, RULES } from '../http/request-checks.ts';
 import { chooseRequestId } from '../http/request-id.ts';
 import { splitUrl } from '../http/request-target.ts';
 import { discouragesEventSource, toEndedStream } from './responses/event-source.ts';
@@ -61,7 +61,7 @@ export function v1Handler(app: Hono, checks: RequestChecks, prng: Prng): V1Handl
 }
 
 function refusalProblem(
-  { reason, text: detail, retryAfter = '' }: Refusal,
+  { reason, text: detail, retryAfter = '' }: RequestRefusal,
   instance: string,
   requestId: string,
 ): Reply {

@@ -4,7 +4,7 @@ import { get } from 'node:http';
 import { after, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { CloseCode, type ErrorCode, KvError, type ObserverList, WATCH_PROTOCOL } from '@muster/contract';
-import type { CallOptions, EtcdApi } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions } from '@muster/kv';
 import { WebSocket } from 'ws';
 import { RealClock } from '../../../../test/support/real-clock.ts';
 import { stressTest } from '../../../../test/support/stress.ts';
@@ -367,9 +367,9 @@ test('a wait for observers ends if its client has left during the first read', a
 
 test('the read of the newest change learns that its clients have gone', async (t) => {
   const { server } = await serve();
-  const [asked, answer] = [Promise.withResolvers<CallOptions>(), Promise.withResolvers<never>()];
+  const [asked, answer] = [Promise.withResolvers<EtcdCallOptions>(), Promise.withResolvers<never>()];
   t.after(() => answer.reject(new KvError('CANCELED')));
-  t.mock.method(server.api, 'range', (_: unknown, options: CallOptions) => {
+  t.mock.method(server.api, 'range', (_: unknown, options: EtcdCallOptions) => {
     asked.resolve(options);
     return answer.promise;
   });

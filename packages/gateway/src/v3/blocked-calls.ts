@@ -2,7 +2,7 @@ import { getClientAddress, LIMITS, Limiter } from '@muster/admission';
 import { type Clock, onAbort } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { tooManyRequests, transportClosing } from '@muster/etcd';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 
 /** Tracks lock and campaign calls. They are aborted when the client leaves, the deadline passes or the server stops. */
 export class BlockedCalls {
@@ -18,7 +18,7 @@ export class BlockedCalls {
   }
 
   /** Runs `call` with a signal that fires in each of those cases. */
-  async run<T>(options: CallOptions, call: (options: CallOptions) => Promise<T>): Promise<T> {
+  async run<T>(options: EtcdCallOptions, call: (options: EtcdCallOptions) => Promise<T>): Promise<T> {
     if (this.#draining) throw transportClosing();
     const release = this.#limiter.tryAcquire(getClientAddress(options));
     if (release === undefined) throw tooManyRequests();

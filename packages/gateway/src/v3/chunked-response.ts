@@ -1,7 +1,7 @@
 import { abortedWhen } from '@muster/admission';
 import { drainedOrClosed, type Steps } from '@muster/base';
 import type { TextParts } from '@muster/etcd';
-import type { RequestHead, Responder } from '../http/exchange.ts';
+import type { IncomingHead, Responder } from '../http/exchange.ts';
 import { getClientId } from '../http/request-body.ts';
 import type { EtcdJson } from './etcd-json.ts';
 
@@ -10,7 +10,7 @@ import type { EtcdJson } from './etcd-json.ts';
  * at a time. The result is charged to the client's memory budget until everything is written.
  */
 export async function sendParts(
-  req: RequestHead,
+  req: IncomingHead,
   res: Responder,
   { texts, heldBytes }: TextParts,
   { scheduler, deps }: EtcdJson,

@@ -15,13 +15,13 @@ import {
   type Method,
   parseFirst,
   parseFirstInSteps,
-  type Route,
+  type RpcRoute,
   type TextParts,
   TIMEOUT_UNIT_MS,
   toGrpcStatus,
   type UnaryRoute,
 } from '@muster/etcd';
-import type { CallOptions, ConcurrencyApi, EtcdApi } from '@muster/kv';
+import type { ConcurrencyApi, EtcdApi, EtcdCallOptions } from '@muster/kv';
 import { etcdToken } from '../http/credentials.ts';
 import { firstValue } from '../http/node-bindings.ts';
 import type { BodyOptions } from '../http/request-body.ts';
@@ -34,9 +34,9 @@ import { snapshotChunks } from './snapshot-chunks.ts';
 import { JsonStreams } from './streams.ts';
 
 /** A response's HTTP status and JSON. A long body comes in parts that are encoded as they are sent. */
-export type Reply = { readonly status: number; readonly body: string | TextParts };
+export type JsonReply = { readonly status: number; readonly body: string | TextParts };
 
-type JsonRoute = Route<JsonValue, JsonLine>;
+type JsonRoute = RpcRoute<JsonValue, JsonLine>;
 
 export type EtcdJsonDeps = {
   readonly api: EtcdApi;
@@ -106,7 +106,7 @@ export class EtcdJson {
    * Runs one unary call and never rejects. Only the first JSON value of `body` is read. A blocking method needs a
    * signal in `options` that fires when the client is gone.
    */
-  async unary({ method, call }: UnaryRoute, body: Buffer, options: CallOptions): Promise<Reply> {
+  async unary({ method, call }: UnaryRoute, body: Buffer, options: EtcdCallOptions): Promise<JsonReply> {
     const { clock, observer } = this.deps;
     const { response } = method;
     const startedMs = clock.nowMs();
@@ -151,7 +151,7 @@ export class EtcdJson {
     return request.fromJsonInSteps ? yield* request.fromJsonInSteps(json) : request.fromJson(json);
   }
 
-  failure(thrown: unknown): Reply {
+  failure(thrown: unknown): JsonReply {
     const error = toGrpcStatus(thrown);
     if (error.fault !== undefined) this.deps.onFault(error.fault);
     return { status: httpStatusOfGrpc(error.code), body: errorBody(error) };
@@ -164,10 +164,10 @@ export class EtcdJson {
   }
 }
 
-const NO_OPTIONS: CallOptions = {};
+const NO_OPTIONS: EtcdCallOptions = {};
 
 /** Reads the token, the deadline and `hasleader` from HTTP headers. Throws INVALID_ARGUMENT for a malformed timeout. */
-export function callOptions(headers: IncomingHttpHeaders): CallOptions {
+export function callOptions(headers: IncomingHttpHeaders): EtcdCallOptions {
   const timeout = firstValue(headers['grpc-timeout']);
   const token = etcdToken(headers);
   const hasLeader = firstValue(headers['grpc-metadata-hasleader']);
@@ -186,9 +186,9 @@ export function callOptions(headers: IncomingHttpHeaders): CallOptions {
  */
 export function withSource(
   { method }: UnaryRoute,
-  options: CallOptions,
+  options: EtcdCallOptions,
   source: string | undefined,
-): CallOptions {
+): EtcdCallOptions {
   const isWanted = method.service === METHODS.authenticate.service || method.duration === 'blocking';
   return isWanted && source !== undefined ? { ...options, source } : options;
 }

@@ -12,7 +12,7 @@ import {
 } from '@muster/etcd';
 import type { BodyDeadline } from '../http/body-deadline.ts';
 import { getEtcdCors, type RawHeaders } from '../http/cors.ts';
-import type { RequestHead, Responder } from '../http/exchange.ts';
+import type { IncomingHead, Responder } from '../http/exchange.ts';
 import { probeIfUnanswered } from '../http/liveness-probe.ts';
 import type { OpenRequests } from '../http/open-requests.ts';
 import { TEXT_TYPE } from '../http/reply.ts';
@@ -21,7 +21,7 @@ import { type RequestChecks, RULES } from '../http/request-checks.ts';
 import { parsePath } from '../http/request-target.ts';
 import { Outbox } from '../outbox/outbox.ts';
 import { errorBody, streamErrorBody } from './error-bodies.ts';
-import { callOptions, type EtcdJson, type Reply } from './etcd-json.ts';
+import { callOptions, type EtcdJson, type JsonReply } from './etcd-json.ts';
 import { decodePath, NO_SUCH_CALL } from './paths.ts';
 import type { JsonStream, JsonStreamRoute, LineOutput } from './streams.ts';
 import { GRPC_TYPE, HttpUnaryCall, JSON_TYPE, send } from './unary-call.ts';
@@ -43,7 +43,7 @@ export class EtcdHttpHandler {
   }
 
   /** Serves a unary call whose body is at hand. It returns false, without any effect, if `handle` must serve it. */
-  fastPath(req: RequestHead, body: Buffer, res: Responder): boolean {
+  fastPath(req: IncomingHead, body: Buffer, res: Responder): boolean {
     const json = this.#json;
     const route = req.method === 'POST' ? json.routes.get(req.url as string) : undefined;
     if (route?.type !== 'unary' || route.method.duration === 'blocking') return false;
@@ -74,7 +74,7 @@ export class EtcdHttpHandler {
   }
 
   /** Returns the CORS headers of the response, or `undefined` if it has sent a refusal. */
-  #admit(req: RequestHead, res: Responder): RawHeaders | undefined {
+  #admit(req: IncomingHead, res: Responder): RawHeaders | undefined {
     const { refusal } = this.#checks.check(RULES.v3, req, parsePath(req.url as string));
     if (refusal && refusal.reason !== 'rate') return void send(res, refusal.status, TEXT_TYPE, refusal.text);
     const cors = getEtcdCors(req.headers.origin, this.#checks.originPolicy.everyone);
@@ -134,7 +134,7 @@ function abortWhenGone({ socket }: IncomingMessage, res: ServerResponse): AbortS
 }
 
 /** Builds the response to a body that was refused. */
-function refuseBody(failure: BodyFailure, maxBytes: number): Reply {
+function refuseBody(failure: BodyFailure, maxBytes: number): JsonReply {
   if (failure.why === 'crowded') return { status: 429, body: errorBody(tooManyRequests()) };
   return { status: 413, body: errorBody(messageTooLarge(failure.length, maxBytes)) };
 }

@@ -3,7 +3,7 @@
  * lines.
  */
 import { abortedWhen, type BudgetShare, type ClientId, keyCharge, LIMITS, Limiter } from '@muster/admission';
-import { Collector, type Timer } from '@muster/base';
+import { ByteCollector, type Timer } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
 import {
   type CallStream,
@@ -20,7 +20,7 @@ import {
   tooManyRequests,
   transportClosing,
 } from '@muster/etcd';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import type { EtcdJsonDeps } from './etcd-json.ts';
 
 /** Where a stream's responses go: an HTTP response or a WebSocket. An error that ends it becomes the last line. */
@@ -35,7 +35,7 @@ export type JsonStreamRoute = StreamRoute<JsonValue, JsonLine>;
 type StreamStart = {
   readonly route: JsonStreamRoute;
   readonly output: LineOutput;
-  readonly options: CallOptions;
+  readonly options: EtcdCallOptions;
   readonly clientId: ClientId;
 };
 
@@ -79,7 +79,7 @@ export class JsonStreams {
  * the call; a later one only ends the input, as in etcd.
  */
 export class JsonStream implements CallStream<JsonLine> {
-  readonly options: CallOptions;
+  readonly options: EtcdCallOptions;
   readonly #deps: StreamDeps;
   readonly #method: Method;
   readonly #session: StreamSession<JsonValue>;
@@ -88,7 +88,7 @@ export class JsonStream implements CallStream<JsonLine> {
   readonly #startedMs: number;
   readonly #scanner = new JsonScanner();
   /** The received bytes that the session has not been given yet. */
-  readonly #input: Collector;
+  readonly #input: ByteCollector;
   readonly #retained: BudgetShare;
   readonly #deadline: Timer | undefined;
   /** The charge for the request of a server stream. */
@@ -109,7 +109,7 @@ export class JsonStream implements CallStream<JsonLine> {
     this.#startedMs = deps.clock.nowMs();
     deps.observer.grpcStarted(route.method);
     const share = deps.budget.share(clientId, () => this.end(tooManyRequests()));
-    this.#input = new Collector(deps.limits.bodyBytes, share);
+    this.#input = new ByteCollector(deps.limits.bodyBytes, share);
     this.#retained = deps.budget.share(clientId, () => this.end(tooManyRequests()));
     this.#session = route.open(this);
     if (options.timeoutMs !== undefined)

@@ -1,10 +1,10 @@
 import { chargedRoute, evicted, type UnaryRoute } from '@muster/etcd';
 import type { RawHeaders } from '../http/cors.ts';
-import type { RequestHead, Responder } from '../http/exchange.ts';
+import type { IncomingHead, Responder } from '../http/exchange.ts';
 import { HttpCaller } from '../http/http-caller.ts';
 import { getClientId } from '../http/request-body.ts';
 import { sendParts } from './chunked-response.ts';
-import { callOptions, type EtcdJson, type Reply, withSource } from './etcd-json.ts';
+import { callOptions, type EtcdJson, type JsonReply, withSource } from './etcd-json.ts';
 import { ResponseBatch } from './response-batch.ts';
 
 export const JSON_TYPE: RawHeaders = ['Content-Type', 'application/json'];
@@ -13,12 +13,12 @@ export const GRPC_TYPE: RawHeaders = [...JSON_TYPE, 'Grpc-Metadata-Content-Type'
 /** One unary call of etcd's JSON API over HTTP, from its complete body to its response. */
 export class HttpUnaryCall {
   readonly #json: EtcdJson;
-  readonly #req: RequestHead;
+  readonly #req: IncomingHead;
   readonly #res: Responder;
   readonly #cors: RawHeaders;
 
   /** The `cors` headers go into the response. */
-  constructor(json: EtcdJson, req: RequestHead, res: Responder, cors: RawHeaders) {
+  constructor(json: EtcdJson, req: IncomingHead, res: Responder, cors: RawHeaders) {
     this.#json = json;
     this.#req = req;
     this.#res = res;
@@ -54,7 +54,7 @@ export class HttpUnaryCall {
   }
 
   /** Sends the response, unless one has been sent. */
-  reply({ status, body }: Reply): void {
+  reply({ status, body }: JsonReply): void {
     const res = this.#res;
     const type = status === 200 ? GRPC_TYPE : JSON_TYPE;
     const headers = this.#cors.length === 0 ? type : [...this.#cors, ...type];

@@ -5,7 +5,7 @@
 
 import type { IncomingMessage } from 'node:http';
 import type { ClientId, Scheduler } from '@muster/admission';
-import { Collector } from '@muster/base';
+import { ByteCollector } from '@muster/base';
 import {
   chargedRoute,
   type GrpcStatus,
@@ -16,7 +16,7 @@ import {
   tooManyRequests,
   type UnaryRoute,
 } from '@muster/etcd';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import type { WebSocket } from 'ws';
 import { etcdSocketToken } from '../http/credentials.ts';
 import { HttpCaller } from '../http/http-caller.ts';
@@ -58,7 +58,7 @@ function serveUnary(
   json: EtcdJson,
   ws: WebSocket,
   route: UnaryRoute,
-  options: CallOptions,
+  options: EtcdCallOptions,
   clientId: ClientId,
 ): void {
   const { maxBytes, budget } = json.bodies;
@@ -69,7 +69,7 @@ function serveUnary(
     input.clear();
     sendLast(ws, errorBody(error));
   };
-  const input = new Collector(
+  const input = new ByteCollector(
     maxBytes,
     budget.share(clientId, () => refuse(tooManyRequests())),
   );

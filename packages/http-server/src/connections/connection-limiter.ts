@@ -17,10 +17,10 @@ const CLOSED_SHARE = 0.01;
 const REMEDY = 'see --max-connections, and ulimit -n (LimitNOFILE), which bounds it';
 
 /** All connections from one address. */
-type ClientSlots = { size: number; readonly idle: Set<Slot> };
+type ClientSlots = { size: number; readonly idle: Set<ConnectionSlot> };
 
 /** One open connection. It is idle whenever it has no request in progress. */
-export class Slot {
+export class ConnectionSlot {
   readonly #client: ClientSlots;
   readonly #leave: () => void;
   #asked = 0;
@@ -64,8 +64,8 @@ export class ConnectionLimiter {
   readonly #refusals: Refusals | undefined;
   readonly #clients = new Map<string, ClientSlots>();
   /** The key is the TCP four-tuple, the only link from a TLS socket to its connection. */
-  readonly #slots = new Map<unknown, Slot>();
-  readonly #known = new WeakMap<Socket, Slot>();
+  readonly #slots = new Map<unknown, ConnectionSlot>();
+  readonly #known = new WeakMap<Socket, ConnectionSlot>();
 
   constructor(max: number, refusals?: Refusals) {
     this.max = max;
@@ -85,7 +85,7 @@ export class ConnectionLimiter {
     // Look the address up again, because making room may have removed it.
     const client = this.#clients.getOrInsertComputed(from, () => ({ size: 0, idle: new Set() }));
     const key = getKey(socket);
-    const slot: Slot = new Slot(
+    const slot: ConnectionSlot = new ConnectionSlot(
       client,
       () => socket.destroy(),
       () => {
@@ -102,7 +102,7 @@ export class ConnectionLimiter {
   }
 
   /** Finds a connection's slot by its TCP socket, or by a TLS socket on top of it. */
-  of(socket: Socket): Slot | undefined {
+  of(socket: Socket): ConnectionSlot | undefined {
     const known = this.#known.get(socket);
     if (known !== undefined) return known;
     const slot = this.#slots.get(getKey(socket));

@@ -6,8 +6,8 @@ import {
   identifyClient,
   inClass,
   type MemoryBudget,
-  type Priority,
   type RunQueue,
+  type SchedulingPriority,
 } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import { fitHeap, nodeClock } from '@muster/process';
@@ -50,7 +50,7 @@ export class ReadPacer {
   /** Sockets that their clients have reset. They are not `destroyed` until the scheduler gets to them. */
   readonly #reset = new WeakSet<Socket>();
 
-  constructor(priority: Priority, budget?: MemoryBudget, clock: Clock = nodeClock) {
+  constructor(priority: SchedulingPriority, budget?: MemoryBudget, clock: Clock = nodeClock) {
     this.clock = clock;
     this.#budget = budget;
     this.#queue = getScheduler(clock).queues[priority];

@@ -9,11 +9,11 @@ import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import type { BudgetShare, MemoryBudget } from '@muster/admission';
 import { identifyClient } from '@muster/admission';
-import type { Slot } from '../connections/connection-limiter.ts';
-import { type Head, HeadParser } from './head-parser.ts';
+import type { ConnectionSlot } from '../connections/connection-limiter.ts';
+import { HeadParser, type ParsedHead } from './head-parser.ts';
 
 /** A request without its body. The names of its headers are in lower case. */
-type FastPathRequest = Omit<Head, 'bodyBytes'> & { readonly socket: Socket };
+type FastPathRequest = Omit<ParsedHead, 'bodyBytes'> & { readonly socket: Socket };
 
 type Chunk = string | Uint8Array;
 
@@ -48,7 +48,7 @@ const HEAD_END = Buffer.from('\r\n\r\n');
 export class FastPathConnection {
   readonly socket: Socket;
   readonly options: FastPathOptions;
-  readonly #slot: Slot | undefined;
+  readonly #slot: ConnectionSlot | undefined;
   #response: FastPathResponse | undefined;
   /** Input that arrived before the last response was sent. The socket is paused meanwhile. */
   #early: Buffer | undefined;
@@ -69,7 +69,7 @@ export class FastPathConnection {
   #isOver = false;
   #bytesRead = 0;
 
-  constructor(socket: Socket, slot: Slot | undefined, options: FastPathOptions) {
+  constructor(socket: Socket, slot: ConnectionSlot | undefined, options: FastPathOptions) {
     this.socket = socket;
     this.options = options;
     this.#slot = slot;

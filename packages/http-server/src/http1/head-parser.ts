@@ -1,7 +1,7 @@
 /** Recognises a strict subset of HTTP/1.1 request heads (RFC 9112), which every parser reads in the same way. */
 import { setMember } from '@muster/base';
 
-export type Head = {
+export type ParsedHead = {
   readonly method: string;
   readonly url: string;
   readonly headers: Readonly<Record<string, string | undefined>>;
@@ -16,7 +16,7 @@ const LENGTH = /^(?:0|[1-9]\d{0,3})$/;
 /** These headers change how a request is framed or answered, or Node gives them a special form. */
 const UNUSUAL = new Set(['transfer-encoding', 'expect', 'upgrade', 'proxy-connection', 'set-cookie']);
 
-type Fields = Pick<Head, 'headers' | 'bodyBytes'>;
+type Fields = Pick<ParsedHead, 'headers' | 'bodyBytes'>;
 
 /** Parses the heads of one connection. It remembers the last header fields, which the next request usually repeats. */
 export class HeadParser {
@@ -24,7 +24,7 @@ export class HeadParser {
   #fields: Fields | undefined;
 
   /** `text` ends before the line break of its last header. Returns `undefined` for anything unusual, valid or not. */
-  parse(text: string): Head | undefined {
+  parse(text: string): ParsedHead | undefined {
     const line = REQUEST_LINE.exec(text);
     if (line === null) return undefined;
     const rest = text.slice(line[0].length);

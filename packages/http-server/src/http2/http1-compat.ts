@@ -16,7 +16,7 @@ import {
   CONNECTION_HEADERS,
   encodeFields,
   Http2Code,
-  type RequestHeaders,
+  type Http2RequestHeaders,
   type ServerStream,
 } from '@muster/http2';
 import { chargeUnsent } from '../connections/buffer-accounting.ts';
@@ -133,7 +133,7 @@ class Http2Request extends Readable {
   readonly httpVersionMinor = 0;
   readonly method: string | undefined;
   url: string | undefined;
-  readonly headers: RequestHeaders;
+  readonly headers: Http2RequestHeaders;
   readonly rawHeaders: readonly string[];
   readonly socket: StreamSocket;
   /** Whether the end of the body has been pushed. */

@@ -27,7 +27,7 @@ import {
   buildChain,
   fingerprintKey,
   type Issued,
-  Revocations,
+  RevocationLists,
   revocationLists,
   shownBy,
 } from './revocations.ts';
@@ -90,7 +90,7 @@ type SecureContexts = {
   readonly server: SecureContextOptions;
   readonly client: SecureContext;
   readonly authorities: readonly X509Certificate[];
-  readonly revocations: Revocations;
+  readonly revocations: RevocationLists;
   readonly validity: ExpiryMonitor;
 };
 
@@ -367,7 +367,7 @@ export class TlsIdentity {
     try {
       createSecureContext(server);
       const client = createSecureContext({ ...common, ...shown });
-      const revocations = new Revocations(lists);
+      const revocations = new RevocationLists(lists);
       const dated = revocations.lists.map((list) => ({ ...list, file: crlFile, kind: 'list' as const }));
       const validity = new ExpiryMonitor(certificates, dated, this.#name, this.#log);
       return { contents, server, client, authorities, revocations, validity };

@@ -22,7 +22,7 @@ const LIST_EXTENSIONS = 0xa0;
 const COMMON_NAME = '550403';
 const LIST_NUMBER = '551d14';
 
-export class Revocations {
+export class RevocationLists {
   readonly #byIssuer = new Map<string, ListDates & { readonly serials: Set<string> }>();
 
   /** Takes the PEM lists that OpenSSL has accepted. Like OpenSSL, it uses the first of an authority's newest lists. */

@@ -14,7 +14,7 @@ export type Identity = {
  * Where a command comes from: the servers themselves, who may do anything; a request that named no user, as all do
  * while authentication is off; or a user.
  */
-export type Origin = 'internal' | 'anonymous' | Identity;
+export type Principal = 'internal' | 'anonymous' | Identity;
 
 export type PermissionType = 'read' | 'write' | 'readwrite';
 
@@ -29,7 +29,7 @@ export type Permission = {
  * Users, roles and credentials (docs/internals/etcd-behaviour.md#authentication). The member that receives a password hashes
  * it, so only bcrypt hashes are replicated. `hashedPassword` is such a hash too.
  */
-export interface AuthApi {
+export interface EtcdAuthApi {
   authEnable: ParameterlessCall;
   authDisable: ParameterlessCall;
   authStatus: ParameterlessCall<{ readonly enabled: boolean; readonly authRevision: number }>;

@@ -1,6 +1,6 @@
 import type { ClientId } from '@muster/admission';
 import type { KvError } from '@muster/contract';
-import type { AuthApi, Origin } from './auth-api.ts';
+import type { EtcdAuthApi, Principal } from './auth-api.ts';
 import type {
   ActRequest,
   ActResult,
@@ -8,22 +8,22 @@ import type {
   AlarmType,
   DeleteRangeRequest,
   DeleteRangeResult,
+  EtcdPutResult,
+  EtcdTxnResult,
   Event,
   KeyValue,
   MemberInfo,
   PutRequest,
-  PutResult,
   RangeRequest,
   RangeResult,
   TxnRequest,
-  TxnResult,
 } from './types.ts';
 
 /**
  * The one interface between handlers and stores. A local member and a remote cluster implement it; the gateway and the
  * gRPC server serve it. Calls reject only with a `KvError` from `packages/contract/src/errors.ts`.
  */
-export interface EtcdApi extends CoreApi, AuthApi, AdminApi {
+export interface EtcdApi extends CoreApi, EtcdAuthApi, AdminApi {
   /**
    * Revokes a lease only if no key is attached to it, and fails with CONFLICT otherwise. A separate check followed by a
    * revoke could delete a key attached in between. This is Muster's extension: against etcd it is UNIMPLEMENTED.
@@ -39,9 +39,9 @@ export interface EtcdApi extends CoreApi, AuthApi, AdminApi {
 /** Data, leases, watches, and the status of the member and its cluster. */
 export interface CoreApi {
   range: UnaryCall<RangeRequest, RangeResult>;
-  put: UnaryCall<PutRequest, PutResult>;
+  put: UnaryCall<PutRequest, EtcdPutResult>;
   deleteRange: UnaryCall<DeleteRangeRequest, DeleteRangeResult>;
-  txn: UnaryCall<TxnRequest, TxnResult>;
+  txn: UnaryCall<TxnRequest, EtcdTxnResult>;
   /** `physical` waits until the removal is done and committed. */
   compact: UnaryCall<CompactRequest>;
 
@@ -57,11 +57,11 @@ export interface CoreApi {
    * Starts one watch. The sink gets `created` first, in a later event-loop iteration, never from inside this call. Nothing
    * is queued for a full sink: the watch remembers its position and catches up from history after `resume`.
    */
-  watch(request: WatchRequest, sink: WatchSink, options?: CallOptions): WatchHandle;
+  watch(request: WatchRequest, sink: WatchSink, options?: EtcdCallOptions): WatchHandle;
 
   memberList(
     request?: { readonly linearizable?: boolean },
-    options?: CallOptions,
+    options?: EtcdCallOptions,
   ): Promise<WithHeader<{ readonly members: readonly MemberInfo[] }>>;
   /** Describes the responding member. Works on a learner and without a leader. */
   status: ParameterlessCall<StatusResult>;
@@ -99,7 +99,7 @@ export interface AdminApi {
    * Streams a consistent backup of the responding member in etcd's file format, followed by its checksum. Errors are
    * thrown from `next()`. The iterator may be abandoned with `return()`.
    */
-  snapshot(options?: CallOptions): AsyncIterable<SnapshotChunk>;
+  snapshot(options?: EtcdCallOptions): AsyncIterable<SnapshotChunk>;
   downgrade: UnaryCall<
     { readonly action: 'validate' | 'enable' | 'cancel' | number; readonly version: string },
     { readonly version: string }
@@ -109,11 +109,11 @@ export interface AdminApi {
 /** A call with one request and one response. Without a `Result`, the response has only a header. */
 export type UnaryCall<Request, Result = unknown> = (
   request: Request,
-  options?: CallOptions,
+  options?: EtcdCallOptions,
 ) => Promise<WithHeader<Result>>;
 
 /** A unary call whose request has no fields. */
-export type ParameterlessCall<Result = unknown> = (options?: CallOptions) => Promise<WithHeader<Result>>;
+export type ParameterlessCall<Result = unknown> = (options?: EtcdCallOptions) => Promise<WithHeader<Result>>;
 
 export type MembersResult = { readonly members: readonly MemberInfo[] };
 
@@ -133,7 +133,7 @@ export type Caller = ClientId & {
   hold?(bytes: number): void;
 };
 
-export type CallOptions = {
+export type EtcdCallOptions = {
   /** Milliseconds the caller is willing to wait; the member's own request timeout bounds it. */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
@@ -142,7 +142,7 @@ export type CallOptions = {
    * Called if a transaction was applied although its call fails or has failed. It is not called if this member received
    * the result in a snapshot, or stopped before applying it.
    */
-  readonly onLateApply?: (result: TxnResult) => void;
+  readonly onLateApply?: (result: EtcdTxnResult) => void;
   /** Credential as it came with the request; checked where authentication is on. */
   readonly token?: string;
   /**
@@ -151,7 +151,7 @@ export type CallOptions = {
    * `onEnded` calls its listener once watches must not go on with this login, and returns a function that stops listening.
    */
   readonly login?: {
-    user?: Exclude<Origin, string>;
+    user?: Exclude<Principal, string>;
     isProven: boolean;
     onEnded?: (listener: (reason: KvError) => void) => () => void;
   };
@@ -323,7 +323,7 @@ export interface ConcurrencyApi {
   /** Yields the leader, once there is one, then each change of leader or value, until the signal aborts. */
   observe(
     request: { readonly name: Uint8Array },
-    options?: CallOptions,
+    options?: EtcdCallOptions,
   ): AsyncIterable<WithHeader<{ readonly kv: KeyValue }>>;
   resign: UnaryCall<{ readonly leader: LeaderKey | undefined }>;
 }

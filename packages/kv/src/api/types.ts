@@ -15,11 +15,11 @@ export type KeyValue = {
   readonly lease: bigint;
 };
 
-export type EventType = 'put' | 'delete';
+export type KeyEventType = 'put' | 'delete';
 
 /** A change of one key. On a delete `kv` has key and modRevision, all else is zero. */
 export type Event = {
-  readonly type: EventType;
+  readonly type: KeyEventType;
   readonly kv: KeyValue;
   /** The state at modRevision - 1; absent on a creation, when not asked for, and when compacted. */
   readonly prevKv?: KeyValue;
@@ -135,7 +135,7 @@ export type RangeResult = {
   readonly more: boolean;
   readonly count: number;
 };
-export type PutResult = { readonly revision: number; readonly prevKv?: KeyValue };
+export type EtcdPutResult = { readonly revision: number; readonly prevKv?: KeyValue };
 export type DeleteRangeResult = {
   readonly revision: number;
   readonly deleted: number;
@@ -143,10 +143,10 @@ export type DeleteRangeResult = {
 };
 export type ResponseOp =
   | { readonly type: 'range'; readonly range: RangeResult }
-  | { readonly type: 'put'; readonly put: PutResult }
+  | { readonly type: 'put'; readonly put: EtcdPutResult }
   | { readonly type: 'deleteRange'; readonly deleteRange: DeleteRangeResult }
-  | { readonly type: 'txn'; readonly txn: TxnResult };
-export type TxnResult = {
+  | { readonly type: 'txn'; readonly txn: EtcdTxnResult };
+export type EtcdTxnResult = {
   readonly revision: number;
   readonly succeeded: boolean;
   readonly responses: readonly ResponseOp[];

@@ -5,7 +5,7 @@
 
 import { hex, IntegerMap, mark, type Steps, utf8Text, utf8TextOrUndefined } from '@muster/base';
 import { idToHex, KvError, suggestAccessLine } from '@muster/contract';
-import type { Identity, Origin } from '../api/auth-api.ts';
+import type { Identity, Principal } from '../api/auth-api.ts';
 import type { ActRequest, PutRequest, RequestOp, TxnRequest } from '../api/types.ts';
 import type { Command } from '../commands/commands.ts';
 import type { LeaseTable } from '../lease/lease-table.ts';
@@ -18,7 +18,7 @@ const LEASE_BATCH = 8;
 const LOWEST_KEY = new Uint8Array(1);
 
 /** Returns `undefined` if nothing is restricted. Throws `USER_EMPTY`, `AUTH_OLD_REVISION` or `PERMISSION_DENIED`. */
-function permissionsOf(auth: AuthStore, origin: Origin): KeyPermissions | undefined {
+function permissionsOf(auth: AuthStore, origin: Principal): KeyPermissions | undefined {
   if (!auth.enabled || origin === 'internal') return undefined;
   if (origin === 'anonymous') throw new KvError('USER_EMPTY');
   if (origin.authRevision !== auth.revision) {
@@ -31,17 +31,17 @@ function permissionsOf(auth: AuthStore, origin: Origin): KeyPermissions | undefi
 }
 
 /** Throws if authentication is on and the origin is not a valid user; see `permissionsOf`. */
-export function checkUser(auth: AuthStore, origin: Origin): void {
+export function checkUser(auth: AuthStore, origin: Principal): void {
   permissionsOf(auth, origin);
 }
 
 /** Throws unless the origin holds the role root. */
-export function checkRoot(auth: AuthStore, origin: Origin): void {
+export function checkRoot(auth: AuthStore, origin: Principal): void {
   if (permissionsOf(auth, origin) === undefined) return;
   if (!auth.isRoot((origin as Identity).username)) throw denied('this requires the root role');
 }
 
-export function checkRead(auth: AuthStore, origin: Origin, key: Uint8Array, rangeEnd?: Uint8Array): void {
+export function checkRead(auth: AuthStore, origin: Principal, key: Uint8Array, rangeEnd?: Uint8Array): void {
   requireRead(permissionsOf(auth, origin), key, rangeEnd);
 }
 
@@ -51,7 +51,7 @@ type Batches = (keyBytes: number) => Iterable<readonly Uint8Array[]>;
  * Requires read permission on every key, as granted at the time of the call. Each batch is a step, and `batches` may cut
  * each key to the given number of bytes.
  */
-export function checkReadAll(auth: AuthStore, origin: Origin, batches: Batches): Steps<void> {
+export function checkReadAll(auth: AuthStore, origin: Principal, batches: Batches): Steps<void> {
   return requireReadAll(permissionsOf(auth, origin), batches);
 }
 
@@ -72,18 +72,18 @@ function* requireReadAll(permissions: KeyPermissions | undefined, batches: Batch
 }
 
 /** Requires write permission on all keys of a lease, in order to renew it, revoke it or attach another key. */
-export function checkLease(auth: AuthStore, origin: Origin, leases: LeaseTable, id: bigint): void {
+export function checkLease(auth: AuthStore, origin: Principal, leases: LeaseTable, id: bigint): void {
   const permissions = permissionsOf(auth, origin);
   if (permissions !== undefined) requireLease(permissions, leases, id);
 }
 
-export function checkTxn(auth: AuthStore, origin: Origin, leases: LeaseTable, txn: TxnRequest): void {
+export function checkTxn(auth: AuthStore, origin: Principal, leases: LeaseTable, txn: TxnRequest): void {
   const permissions = permissionsOf(auth, origin);
   if (permissions !== undefined) requireTxn(permissions, leases, txn);
 }
 
 /** The lease that an act grants has no keys yet, and the one that it releases has none left, so neither needs a permission. */
-function checkAct(auth: AuthStore, origin: Origin, leases: LeaseTable, act: ActRequest): void {
+function checkAct(auth: AuthStore, origin: Principal, leases: LeaseTable, act: ActRequest): void {
   const permissions = permissionsOf(auth, origin);
   if (permissions === undefined) return;
 
@@ -93,7 +93,7 @@ function checkAct(auth: AuthStore, origin: Origin, leases: LeaseTable, act: ActR
 }
 
 /** Throws if the origin is not permitted to run the command. Any kind that is not listed requires the root role. */
-export function checkCommand(auth: AuthStore, origin: Origin, leases: LeaseTable, command: Command): void {
+export function checkCommand(auth: AuthStore, origin: Principal, leases: LeaseTable, command: Command): void {
   if (!auth.enabled || origin === 'internal') return;
   switch (command.type) {
     case 'put':

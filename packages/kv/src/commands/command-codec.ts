@@ -4,15 +4,15 @@
  * given bytes.
  */
 import { ByteReader, ByteWriter } from '@muster/base';
-import type { Identity, Origin } from '../api/auth-api.ts';
-import { AUTH_FIELDS, COMMAND_FIELDS, type Field } from './command-fields.ts';
+import type { Identity, Principal } from '../api/auth-api.ts';
+import { AUTH_FIELDS, COMMAND_FIELDS, type FieldCodec } from './command-fields.ts';
 import type { AuthCommand, Command, RequestId } from './commands.ts';
 import { readRelease } from './request-codec.ts';
 
 const FORMAT = 1;
 /** Both lists are indexed by the number of a kind. */
 const KINDS = Object.keys(COMMAND_FIELDS) as Command['type'][];
-const FIELDS = KINDS.map((kind) => Object.entries<Field<unknown>>(COMMAND_FIELDS[kind]));
+const FIELDS = KINDS.map((kind) => Object.entries<FieldCodec<unknown>>(COMMAND_FIELDS[kind]));
 const KIND_NUMBERS = new Map<string, number>(KINDS.map((kind, number) => [kind, number]));
 const AUTH_KINDS: ReadonlySet<string | undefined> = new Set(Object.keys(AUTH_FIELDS));
 
@@ -28,7 +28,7 @@ const KIND_BITS = 0x3f;
 export function encodeCommand(
   requestId: RequestId,
   command: Command,
-  origin: Origin = 'anonymous',
+  origin: Principal = 'anonymous',
 ): Uint8Array {
   try {
     writer.u8(FORMAT);
@@ -48,7 +48,7 @@ export function encodeCommand(
   }
 }
 
-function originBits(origin: Origin): number {
+function originBits(origin: Principal): number {
   if (typeof origin === 'object') return OF_USER;
   return origin === 'internal' ? INTERNAL : 0;
 }
@@ -57,7 +57,7 @@ function originBits(origin: Origin): number {
 export function decodeCommand(bytes: Uint8Array): {
   readonly requestId: RequestId;
   readonly command: Command;
-  readonly origin: Origin;
+  readonly origin: Principal;
 } {
   const reader = new ByteReader(bytes);
   const { kind, requestId, origin } = readHead(reader);
@@ -110,7 +110,7 @@ export function isAuthCommand(command: Command): command is AuthCommand {
   return AUTH_KINDS.has(command.type);
 }
 
-function readOrigin(tag: number, reader: ByteReader): Origin {
+function readOrigin(tag: number, reader: ByteReader): Principal {
   if (tag & OF_USER) return { username: reader.text(), authRevision: reader.varint() } satisfies Identity;
   return tag & INTERNAL ? 'internal' : 'anonymous';
 }

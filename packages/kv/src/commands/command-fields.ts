@@ -16,23 +16,28 @@ import {
   writeTxn,
 } from './request-codec.ts';
 
-export type Field<T> = { write(to: ByteWriter, value: T): void; read(from: ByteReader): T };
+export type FieldCodec<T> = { write(to: ByteWriter, value: T): void; read(from: ByteReader): T };
 
 /** The fields of each kind, in the order of their bytes. */
 type Fields<C extends Command> = {
-  readonly [Each in C as Each['type']]: { readonly [Name in Exclude<keyof Each, 'type'>]: Field<Each[Name]> };
+  readonly [Each in C as Each['type']]: {
+    readonly [Name in Exclude<keyof Each, 'type'>]: FieldCodec<Each[Name]>;
+  };
 };
 
-const bool: Field<boolean> = { write: (to, value) => to.bool(value), read: (from) => from.bool() };
-const varint: Field<number> = { write: (to, value) => to.varint(value), read: (from) => from.varint() };
-const signed: Field<number> = { write: (to, n) => to.signedVarint(n), read: (from) => from.signedVarint() };
-const u64: Field<bigint> = { write: (to, value) => to.u64(value), read: (from) => from.u64() };
-const i64: Field<bigint> = { write: u64.write, read: (from) => from.i64() };
-const fixed: Field<number> = { write: (to, n) => to.u64(BigInt(n)), read: (from) => Number(from.u64()) };
-const text: Field<string> = { write: (to, value) => to.text(value), read: (from) => from.text() };
-const bytes: Field<Uint8Array> = { write: (to, value) => to.bytes(value), read: (from) => from.bytes() };
+const bool: FieldCodec<boolean> = { write: (to, value) => to.bool(value), read: (from) => from.bool() };
+const varint: FieldCodec<number> = { write: (to, value) => to.varint(value), read: (from) => from.varint() };
+const signed: FieldCodec<number> = {
+  write: (to, n) => to.signedVarint(n),
+  read: (from) => from.signedVarint(),
+};
+const u64: FieldCodec<bigint> = { write: (to, value) => to.u64(value), read: (from) => from.u64() };
+const i64: FieldCodec<bigint> = { write: u64.write, read: (from) => from.i64() };
+const fixed: FieldCodec<number> = { write: (to, n) => to.u64(BigInt(n)), read: (from) => Number(from.u64()) };
+const text: FieldCodec<string> = { write: (to, value) => to.text(value), read: (from) => from.text() };
+const bytes: FieldCodec<Uint8Array> = { write: (to, value) => to.bytes(value), read: (from) => from.bytes() };
 
-function list<T>(item: Field<T>): Field<readonly T[]> {
+function list<T>(item: FieldCodec<T>): FieldCodec<readonly T[]> {
   return {
     write: (to, items) => to.list(items, (each) => item.write(to, each)),
     read: (from) => from.list(() => item.read(from)),
@@ -40,12 +45,12 @@ function list<T>(item: Field<T>): Field<readonly T[]> {
 }
 
 /** One byte: the position of the value among `values`. */
-function oneOf<const T>(values: readonly (T | undefined)[]): Field<T> {
+function oneOf<const T>(values: readonly (T | undefined)[]): FieldCodec<T> {
   return { write: (to, value) => to.u8(values.indexOf(value)), read: (from) => readOneOf(from, values) };
 }
 
 /** A last field that may be absent. */
-function optional<T>(field: Field<T>): Field<T | undefined> {
+function optional<T>(field: FieldCodec<T>): FieldCodec<T | undefined> {
   return {
     write: (to, value) => (value === undefined ? undefined : field.write(to, value)),
     read: (from) => (from.hasMore ? field.read(from) : undefined),
@@ -53,7 +58,7 @@ function optional<T>(field: Field<T>): Field<T | undefined> {
 }
 
 /** The incarnations follow the list. Either every checkpoint has one, or none. */
-const checkpoints: Field<readonly LeaseCheckpoint[]> = {
+const checkpoints: FieldCodec<readonly LeaseCheckpoint[]> = {
   write(to, all) {
     to.list(all, ({ id, remainingTtlSeconds }) => {
       to.u64(id);

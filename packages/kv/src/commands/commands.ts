@@ -11,7 +11,7 @@ export type Command =
   /** It needs version 2 of the peer protocol. `incarnation` belongs to the lease that it grants. */
   | { readonly type: 'act'; readonly act: ActRequest; readonly incarnation?: number }
   | { readonly type: 'compact'; readonly revision: number; readonly physical: boolean }
-  /** The proposer chooses `id`, which is never 0. For `incarnation`, see `Lease`. */
+  /** The proposer chooses `id`, which is never 0. For `incarnation`, see `LeaseRecord`. */
   | {
       readonly type: 'leaseGrant';
       readonly id: bigint;

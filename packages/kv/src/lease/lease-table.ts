@@ -31,7 +31,7 @@ export function deletionBytesOf(key: Uint8Array): number {
   return Math.max(key.length, DELETION_BYTES_MIN);
 }
 
-export type Lease = {
+export type LeaseRecord = {
   readonly id: bigint;
   /** The TTL that was granted. */
   readonly ttlSeconds: number;
@@ -44,7 +44,7 @@ export type Lease = {
   readonly incarnation?: number;
 };
 
-export type LeaseCheckpoint = Omit<Lease, 'ttlSeconds'>;
+export type LeaseCheckpoint = Omit<LeaseRecord, 'ttlSeconds'>;
 
 /**
  * The granted leases and the keys attached to each. It has no clock: the leader decides when a lease expires. The
@@ -52,7 +52,7 @@ export type LeaseCheckpoint = Omit<Lease, 'ttlSeconds'>;
  */
 export class LeaseTable {
   readonly #engine: Engine;
-  readonly #leases = new IntegerMap<bigint, Lease>();
+  readonly #leases = new IntegerMap<bigint, LeaseRecord>();
   /** Numbers the leases that were granted while a listing was under way, so that it can leave them out. */
   readonly #recent = new IntegerMap<bigint, number>();
   /** The results of `deletionBytes` for large leases, kept up to date. */
@@ -74,7 +74,7 @@ export class LeaseTable {
     return this.#leases.size;
   }
 
-  get(id: bigint): Lease | undefined {
+  get(id: bigint): LeaseRecord | undefined {
     return this.#leases.get(id);
   }
 
@@ -86,7 +86,7 @@ export class LeaseTable {
    * Lists the leases loaded at startup by id, then the others in the order they were granted. Leases may be granted and
    * revoked during the iteration.
    */
-  all(): Iterable<Lease> {
+  all(): Iterable<LeaseRecord> {
     return this.#leases.values();
   }
 
@@ -205,7 +205,7 @@ export class LeaseTable {
       throw new KvError('LEASE_NOT_FOUND', { detail: `there is no lease ${idToHex(id)}` });
   }
 
-  #find(id: bigint, incarnation: number | undefined): Lease | undefined {
+  #find(id: bigint, incarnation: number | undefined): LeaseRecord | undefined {
     const lease = this.#leases.get(id);
     return incarnation === undefined || incarnation === (lease?.incarnation ?? 0) ? lease : undefined;
   }
@@ -240,7 +240,7 @@ export class LeaseTable {
       throw new KvError('CONFLICT', { detail: `keys are attached to lease ${idToHex(id)}` });
   }
 
-  grant(id: bigint, ttlSeconds: number, incarnation?: number): Lease {
+  grant(id: bigint, ttlSeconds: number, incarnation?: number): LeaseRecord {
     assert(!this.#leases.has(id), () => `lease ${id} granted twice`);
     this.#keyCounts.set(id, 0);
     if (this.#listings > 0) this.#recent.set(id, ++this.#grants);
@@ -287,7 +287,7 @@ export class LeaseTable {
     if (bytes !== undefined) this.#sizes.set(id, bytes + by * deletionBytesOf(key));
   }
 
-  #store(lease: Lease): Lease {
+  #store(lease: LeaseRecord): LeaseRecord {
     this.#engine.put('leases', idKey(lease.id), encodeLease(lease));
     this.#leases.set(lease.id, lease);
     return lease;

@@ -1,6 +1,6 @@
 import { mark, type Steps } from '@muster/base';
 import type { Event, KeyValue } from '../api/types.ts';
-import type { Change } from '../storage/key-records.ts';
+import type { RevisionRecord } from '../storage/key-records.ts';
 import type { MvccStore, RevisionWriter } from './mvcc-store.ts';
 
 /** Receives the changes of a long command one by one, before their revision is published without events. */
@@ -20,7 +20,7 @@ export function* notifyChangeListener(store: MvccStore, writer: RevisionWriter):
   events.length = 0;
   if (changeListener === undefined) return;
   for (let sub = 0; sub < changes; sub++) {
-    const { deleted, kv, prev } = store.changeAt({ main, sub }) as Change;
+    const { deleted, kv, prev } = store.changeAt({ main, sub }) as RevisionRecord;
     const cost = changeListener.preview({ type: deleted ? 'delete' : 'put', kv }, () =>
       kv.version === 1 ? undefined : store.stateBefore(main, prev),
     );

@@ -2,7 +2,7 @@ import { mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Event } from '../api/types.ts';
 import { keyRange, rangeContains } from '../intervals/key-range.ts';
-import { type Change, decodeChange } from '../storage/key-records.ts';
+import { decodeChange, type RevisionRecord } from '../storage/key-records.ts';
 import { revisionKey, revisionMain, revisionSub } from '../storage/revision.ts';
 import { weightOf } from '../storage/work-meter.ts';
 
@@ -102,7 +102,12 @@ function cut(events: Event[], whole: number, revision: number): HistorySlice {
   return { events, nextRevision: revision };
 }
 
-function toEvent(store: MvccStore, main: number, { deleted, kv, prev }: Change, withPrev: boolean): Event {
+function toEvent(
+  store: MvccStore,
+  main: number,
+  { deleted, kv, prev }: RevisionRecord,
+  withPrev: boolean,
+): Event {
   const type = deleted ? 'delete' : 'put';
   const prevKv = withPrev && kv.version !== 1 ? store.stateBefore(main, prev) : undefined;
   return prevKv === undefined ? { type, kv } : { type, kv, prevKv };

@@ -5,7 +5,6 @@ import type { LeaseTable } from '../lease/lease-table.ts';
 import type { Engine, EngineReader } from '../storage/engine.ts';
 import {
   type ChainLinks,
-  type Change,
   decodeChange,
   decodeHead,
   decodeLinks,
@@ -14,6 +13,7 @@ import {
   type HeadState,
   type KeyHead,
   nextHead,
+  type RevisionRecord,
 } from '../storage/key-records.ts';
 import { type Revision, revisionKey } from '../storage/revision.ts';
 import { FIRST_REVISION, NEVER_COMPACTED } from '../storage/state-records.ts';
@@ -63,7 +63,7 @@ export class MvccReader {
 
   /** The key-value that a live head stands for. */
   valueOf(head: KeyHead): KeyValue {
-    return (this.changeAt(head) as Change).kv;
+    return (this.changeAt(head) as RevisionRecord).kv;
   }
 
   /** The key's record at `revision`, which must not be below the compact revision; `undefined` when it was not there. */
@@ -136,7 +136,7 @@ export class MvccReader {
   }
 
   /** Returns `undefined` if the change is compacted. */
-  changeAt(at: Revision): Change | undefined {
+  changeAt(at: Revision): RevisionRecord | undefined {
     const record = this.#recordAt(at);
     return record === undefined ? undefined : decodeChange(at.main, record);
   }

@@ -1,6 +1,6 @@
 import { onAbort as onSignal } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { CallOptions } from '../api/etcd-api.ts';
+import type { EtcdCallOptions } from '../api/etcd-api.ts';
 
 /** Returns the signal's reason if it is a `KvError`, such as a deadline, and CANCELED otherwise. */
 function getReason(signal: AbortSignal): KvError {
@@ -20,7 +20,12 @@ export function onAbort(signal: AbortSignal | undefined, run: (reason: KvError) 
  * Returns options for a call whose outcome must be learnt even if the client has gone. The signal, the deadline and the
  * `aborted` flag would leave it unknown, so they are dropped. The caller's identity stays, for fair scheduling.
  */
-export function uncancelable({ signal: _, timeoutMs: __, caller, ...rest }: CallOptions): CallOptions {
+export function uncancelable({
+  signal: _,
+  timeoutMs: __,
+  caller,
+  ...rest
+}: EtcdCallOptions): EtcdCallOptions {
   return caller === undefined
     ? rest
     : { ...rest, caller: { connection: caller.connection, address: caller.address, aborted: false } };

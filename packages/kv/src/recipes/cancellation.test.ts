@@ -5,7 +5,7 @@ import { utf8, utf8Text } from '@muster/base';
 import { expectMarks, ManualClock } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
 import { StoreApi } from '../../test/store-api.ts';
-import type { CallOptions, EtcdApi } from '../api/etcd-api.ts';
+import type { EtcdApi, EtcdCallOptions } from '../api/etcd-api.ts';
 import type { TxnRequest } from '../api/types.ts';
 import { workOf } from '../state-machine/command-work.ts';
 import { createConcurrency } from './concurrency.ts';
@@ -201,7 +201,7 @@ test('who observes an election sees its first leader although a compaction came 
 async function crowd(count: number) {
   const { api, iterations, keys } = made();
   const clock = new ManualClock();
-  const store = { gate: async (_request: TxnRequest, _options?: CallOptions): Promise<void> => {} };
+  const store = { gate: async (_request: TxnRequest, _options?: EtcdCallOptions): Promise<void> => {} };
   const recipes = createConcurrency(
     withCall(api, 'txn', (request, options) => store.gate(request, options).then(() => api.txn(request))),
     clock,
@@ -265,7 +265,7 @@ for (const [seconds, left] of [
 
 test('a waiter that leaves stops its scan of the queue', async () => {
   const { store, leave, pass } = await crowd(2);
-  const scans: (CallOptions | undefined)[] = [];
+  const scans: (EtcdCallOptions | undefined)[] = [];
   store.gate = async ({ compare }, options) => {
     if (compare.length === 0) await new Promise(() => scans.push(options));
   };

@@ -5,7 +5,7 @@ import { expectMarks, ManualClock } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
 import { StoreApi } from '../../test/store-api.ts';
 import type { ConcurrencyApi, LeaderKey } from '../api/etcd-api.ts';
-import type { TxnRequest, TxnResult } from '../api/types.ts';
+import type { EtcdTxnResult, TxnRequest } from '../api/types.ts';
 import { createConcurrency } from './concurrency.ts';
 
 type Made = { readonly api: StoreApi; readonly recipes: ConcurrencyApi };
@@ -121,7 +121,7 @@ describe('locks', () => {
     const txn = api.txn.bind(api);
     api.txn = async (request: TxnRequest) => {
       const answer = await txn(request);
-      const isWhole = ({ responses }: TxnResult): boolean =>
+      const isWhole = ({ responses }: EtcdTxnResult): boolean =>
         responses.some((op) =>
           op.type === 'range' ? op.range.count > 1 : op.type === 'txn' && isWhole(op.txn),
         );

@@ -1,16 +1,16 @@
 import { type Clock, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { CallOptions, ConcurrencyApi, EtcdApi, ResponseHeader } from '../api/etcd-api.ts';
+import type { ConcurrencyApi, EtcdApi, EtcdCallOptions, ResponseHeader } from '../api/etcd-api.ts';
 import type { RequestOp } from '../api/types.ts';
 import { throwIfAborted } from './abort.ts';
 import { LeaderObserver } from './leader-observer.ts';
 import {
   firstUnder,
   ifCreatedAt,
+  LockQueues,
   prefixOf,
   type QueueEntry,
   type QueueRequest,
-  WaitQueue,
 } from './wait-queue.ts';
 
 /**
@@ -24,7 +24,7 @@ import {
  * does a key that the member cannot remove because it is stopping or cannot write.
  */
 export function createConcurrency(api: EtcdApi, clock?: Clock): ConcurrencyApi {
-  const queue = new WaitQueue(api, clock);
+  const queue = new LockQueues(api, clock);
   const context = { api, queue, clock };
   return {
     async lock(request, options = {}) {
@@ -67,7 +67,7 @@ export function createConcurrency(api: EtcdApi, clock?: Clock): ConcurrencyApi {
 const KEY_GONE: ReadonlySet<string> = new Set(['SESSION_EXPIRED', 'ELECTION_NOT_LEADER']);
 
 /** What the calls of `lock` and `campaign` need, from entering the queue to holding or leaving it. */
-type QueueContext = { readonly api: EtcdApi; readonly queue: WaitQueue; readonly clock: Clock | undefined };
+type QueueContext = { readonly api: EtcdApi; readonly queue: LockQueues; readonly clock: Clock | undefined };
 
 /**
  * Joins the queue and waits to be first. A retry finds the key of the call that it replaces, which another member may
@@ -76,7 +76,7 @@ type QueueContext = { readonly api: EtcdApi; readonly queue: WaitQueue; readonly
 async function contend(
   context: QueueContext,
   request: QueueRequest,
-  given: CallOptions,
+  given: EtcdCallOptions,
 ): Promise<{ readonly entry: QueueEntry; readonly header: ResponseHeader }> {
   const options = { ...given, login: { isProven: false } };
   let entry = await context.queue.enter(request, options);
@@ -98,7 +98,7 @@ async function acquire(
   { api, queue, clock }: QueueContext,
   entry: QueueEntry,
   value: Uint8Array | undefined,
-  options: CallOptions,
+  options: EtcdCallOptions,
 ): Promise<ResponseHeader> {
   let waiting = !entry.first;
   try {
@@ -130,7 +130,7 @@ async function proclaim(
   api: EtcdApi,
   { key, createRevision, lease }: Pick<QueueEntry, 'key' | 'createRevision' | 'lease'>,
   value: Uint8Array,
-  options: CallOptions,
+  options: EtcdCallOptions,
 ): Promise<ResponseHeader> {
   const put: RequestOp = { type: 'put', put: { key, value, lease } };
   const { header, succeeded } = await api.txn(ifCreatedAt(key, createRevision, put), options);

@@ -1,6 +1,6 @@
 import { equalBytes, mark, prefixEnd } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { CallOptions, EtcdApi, WithHeader } from '../api/etcd-api.ts';
+import type { EtcdApi, EtcdCallOptions, WithHeader } from '../api/etcd-api.ts';
 import type { Event, KeyValue } from '../api/types.ts';
 import { onAbort, throwIfAborted } from './abort.ts';
 import { firstUnder, revisionOf } from './wait-queue.ts';
@@ -19,8 +19,8 @@ type Reported = Pick<KeyValue, 'key' | 'modRevision'>;
 export class LeaderObserver implements AsyncIterator<Leader, undefined> {
   readonly #api: EtcdApi;
   readonly #prefix: Uint8Array;
-  readonly #options: CallOptions;
-  readonly #login: NonNullable<CallOptions['login']> = { isProven: false };
+  readonly #options: EtcdCallOptions;
+  readonly #login: NonNullable<EtcdCallOptions['login']> = { isProven: false };
   readonly #stop = new AbortController();
   readonly #stopListening: () => void;
   #stopFollowingLogin: (() => void) | undefined;
@@ -31,7 +31,7 @@ export class LeaderObserver implements AsyncIterator<Leader, undefined> {
   /** The events of the latest batch that have not been reported, the next one last. */
   #rest: WithHeader<Event>[] = [];
 
-  constructor(api: EtcdApi, prefix: Uint8Array, options: CallOptions) {
+  constructor(api: EtcdApi, prefix: Uint8Array, options: EtcdCallOptions) {
     this.#api = api;
     this.#prefix = prefix;
     this.#options = { ...options, login: this.#login, signal: this.#stop.signal };

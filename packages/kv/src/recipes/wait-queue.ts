@@ -19,8 +19,8 @@ import {
   utf8,
 } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { CallOptions, EtcdApi, ResponseHeader, WithHeader } from '../api/etcd-api.ts';
-import type { Compare, KeyValue, RangeRequest, RequestOp, TxnRequest, TxnResult } from '../api/types.ts';
+import type { EtcdApi, EtcdCallOptions, ResponseHeader, WithHeader } from '../api/etcd-api.ts';
+import type { Compare, EtcdTxnResult, KeyValue, RangeRequest, RequestOp, TxnRequest } from '../api/types.ts';
 import { onAbort, throwIfAborted, uncancelable } from './abort.ts';
 import { WatchReader } from './watch-reader.ts';
 
@@ -70,7 +70,7 @@ type KeyCalls = {
   /** The create revision of the entry, once one of the calls has reported it as held. */
   heldSince: number;
   /** An entry that an aborted call has left for the last remaining call to remove, with the aborted call's credentials. */
-  left: { readonly entry: Removable; readonly options: CallOptions } | undefined;
+  left: { readonly entry: Removable; readonly options: EtcdCallOptions } | undefined;
   /** Further calls wait for this while the entry is being removed, or while only entering calls delay its removal. */
   closed: PromiseWithResolvers<void> | undefined;
 };
@@ -131,7 +131,7 @@ function readOneOr(key: Uint8Array, first: RequestOp): RequestOp {
   return branchOn(compareNumber(key, 'create', 'greater', 0), [read({ key, keysOnly: true })], [first]);
 }
 
-function rangeOf(result: TxnResult, index: number): readonly KeyValue[] {
+function rangeOf(result: EtcdTxnResult, index: number): readonly KeyValue[] {
   const response = result.responses[index];
   if (response?.type === 'txn') return rangeOf(response.txn, 0);
   if (response?.type !== 'range')
@@ -154,7 +154,7 @@ export function revisionOf(header: ResponseHeader): number {
  * Queues over any store. The queue itself lives in the store. This class tracks the running calls, so that an aborted
  * call does not remove a key that another call with the same lease, such as its own retry, still needs.
  */
-export class WaitQueue {
+export class LockQueues {
   readonly #api: QueueStore;
   readonly #clock: Clock | undefined;
   readonly #leaving = new Limiter(LIMITS.lockCleanups);
@@ -173,7 +173,7 @@ export class WaitQueue {
    * Adds an entry, or finds the lease's existing one. `hold`, `endCall` or `leave` must follow. The caller's signal does
    * not abort the write, because its outcome decides what has to be cleaned up.
    */
-  async enter(request: QueueRequest, options: CallOptions): Promise<QueueEntry> {
+  async enter(request: QueueRequest, options: EtcdCallOptions): Promise<QueueEntry> {
     throwIfAborted(options.signal);
     const { name, lease } = request;
     const id = lease === 0n ? await this.grant(uncancelable(options)) : lease;
@@ -196,15 +196,15 @@ export class WaitQueue {
   async #write(
     { lease, value }: QueueRequest,
     { id, prefix, key, keyCalls }: { id: bigint; prefix: Uint8Array; key: Uint8Array; keyCalls: KeyCalls },
-    options: CallOptions,
+    options: EtcdCallOptions,
   ): Promise<QueueEntry> {
     const owner = read({ ...firstUnder(prefix), keysOnly: true });
     const last = this.#cameLast(prefix, key);
     const taken = { prefix, key, lease: id, ownLease: lease === 0n };
-    const onLateApply = ({ succeeded, revision }: TxnResult): void => {
+    const onLateApply = ({ succeeded, revision }: EtcdTxnResult): void => {
       if (succeeded) void this.#removeLate({ ...taken, createRevision: revision, created: true }, options);
     };
-    let result: WithHeader<TxnResult>;
+    let result: WithHeader<EtcdTxnResult>;
     try {
       result = await this.#api.txn(
         {
@@ -249,7 +249,7 @@ export class WaitQueue {
   }
 
   /** Removes a key whose write was applied although its call had failed. */
-  async #removeLate(taken: Removable, options: CallOptions): Promise<void> {
+  async #removeLate(taken: Removable, options: EtcdCallOptions): Promise<void> {
     mark('kv: entry-in-a-queue-taken-unnoticed');
     await this.leave({ ...taken, keyCalls: await this.#joinKey(taken.key) }, options);
   }
@@ -258,7 +258,7 @@ export class WaitQueue {
    * Waits until the entry is first, and returns the header of the read that showed it. Rejects with SESSION_EXPIRED if
    * the key is gone, or with the signal's reason. It does not remove the key.
    */
-  async waitUntilFirst(entry: QueueEntry, options: CallOptions): Promise<ResponseHeader> {
+  async waitUntilFirst(entry: QueueEntry, options: EtcdCallOptions): Promise<ResponseHeader> {
     if (entry.behind !== undefined) {
       await this.#deletionOf([entry.key, entry.behind], revisionOf(entry.header) + 1, options);
     }
@@ -280,7 +280,7 @@ export class WaitQueue {
    * whose removal can come late. That removal spares a key that was written again, so this writes it, once. Rejects with
    * SESSION_EXPIRED if the removal came first.
    */
-  async adopt({ key, createRevision, keyCalls }: QueueEntry, options: CallOptions): Promise<void> {
+  async adopt({ key, createRevision, keyCalls }: QueueEntry, options: EtcdCallOptions): Promise<void> {
     if (this.#held.get(keyCalls.id) === createRevision) return;
     const rewrite: RequestOp = {
       type: 'put',
@@ -310,7 +310,7 @@ export class WaitQueue {
    */
   leave(
     { keyCalls, ...taken }: Removable & { readonly keyCalls: KeyCalls },
-    options: CallOptions,
+    options: EtcdCallOptions,
   ): Promise<void> {
     const { left } = keyCalls;
     if (left?.entry.createRevision !== taken.createRevision || taken.created)
@@ -353,7 +353,7 @@ export class WaitQueue {
    */
   #remove(
     { key, prefix, createRevision, lease, ownLease, created }: Removable,
-    options: CallOptions,
+    options: EtcdCallOptions,
   ): Promise<void> {
     if (ownLease) return this.#retry(options, (quiet) => this.#api.leaseRevoke({ id: lease }, quiet));
     if (!created) mark('kv: entry-of-a-shared-lease-left');
@@ -373,15 +373,15 @@ export class WaitQueue {
   }
 
   /** A lease of a minute that nobody keeps alive. */
-  async grant(options: CallOptions): Promise<bigint> {
+  async grant(options: EtcdCallOptions): Promise<bigint> {
     const { id } = await this.#api.leaseGrant({ id: 0n, ttlSeconds: OWN_LEASE_TTL_SECONDS }, options);
     return id;
   }
 
   #readPredecessor(
     { key, prefix, createRevision }: QueueEntry,
-    options: CallOptions,
-  ): Promise<WithHeader<TxnResult>> {
+    options: EtcdCallOptions,
+  ): Promise<WithHeader<EtcdTxnResult>> {
     return this.#api.txn(
       {
         compare: [],
@@ -397,7 +397,11 @@ export class WaitQueue {
    * Resolves when one of the keys is deleted, or when compaction may have hidden a deletion. The caller is charged for
    * the last key.
    */
-  async #deletionOf(keys: readonly Uint8Array[], startRevision: number, options: CallOptions): Promise<void> {
+  async #deletionOf(
+    keys: readonly Uint8Array[],
+    startRevision: number,
+    options: EtcdCallOptions,
+  ): Promise<void> {
     const watches = keys.map(
       (key) => new WatchReader(this.#api, { key, startRevision, filters: ['noput'] }, options),
     );
@@ -425,7 +429,7 @@ export class WaitQueue {
   }
 
   /** Repeats a call that removes an entry until it succeeds or its time is up. Without a clock, only the pauses count. */
-  async #retry(options: CallOptions, call: (quiet: CallOptions) => Promise<unknown>): Promise<void> {
+  async #retry(options: EtcdCallOptions, call: (quiet: EtcdCallOptions) => Promise<unknown>): Promise<void> {
     let pausedMs = 0;
     const nowMs = () => this.#clock?.nowMs() ?? pausedMs;
     const endMs = nowMs() + LEAVE_MS;
@@ -446,6 +450,6 @@ export class WaitQueue {
 }
 
 /** Cleanup runs with the server's own permissions, since the user may have lost theirs by now. */
-function housekeeping(options: CallOptions): CallOptions {
+function housekeeping(options: EtcdCallOptions): EtcdCallOptions {
   return { ...uncancelable(options), internal: true };
 }

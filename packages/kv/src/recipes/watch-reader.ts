@@ -1,6 +1,6 @@
 import { keyCharge } from '@muster/admission';
 import { KvError } from '@muster/contract';
-import type { CallOptions, EtcdApi, WatchHandle, WatchRequest, WatchResponse } from '../api/etcd-api.ts';
+import type { EtcdApi, EtcdCallOptions, WatchHandle, WatchRequest, WatchResponse } from '../api/etcd-api.ts';
 import { onAbort, uncancelable } from './abort.ts';
 
 /** The most batches buffered for a slow reader before the watch is paused. */
@@ -26,11 +26,11 @@ export class WatchReader {
   #waiting: PromiseWithResolvers<EventsResponse | 'compacted'> | undefined;
   #end: KvError | 'compacted' | undefined;
   #full = false;
-  readonly #caller: CallOptions['caller'];
+  readonly #caller: EtcdCallOptions['caller'];
   #chargedBytes = 0;
   #givenBytes = 0;
 
-  constructor(api: Pick<EtcdApi, 'watch'>, request: WatchRequest, options: CallOptions) {
+  constructor(api: Pick<EtcdApi, 'watch'>, request: WatchRequest, options: EtcdCallOptions) {
     this.#caller = options.caller;
     this.#handle = api.watch(request, (response) => this.#take(response), uncancelable(options));
     this.#stopListening = onAbort(options.signal, (reason) => {

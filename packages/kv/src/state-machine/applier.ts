@@ -4,10 +4,10 @@ import type {
   ActResult,
   Alarm,
   DeleteRangeResult,
+  EtcdPutResult,
+  EtcdTxnResult,
   Event,
   MemberInfo,
-  PutResult,
-  TxnResult,
 } from '../api/types.ts';
 import type { AuthResult, AuthStore } from '../auth/auth-store.ts';
 import { isAuthCommand } from '../commands/command-codec.ts';
@@ -31,14 +31,14 @@ import type { ClusterTable } from './cluster-table.ts';
 
 /** The result of a command, tagged with the command's type. */
 export type ApplyResult =
-  | { readonly type: 'put'; readonly put: PutResult }
+  | { readonly type: 'put'; readonly put: EtcdPutResult }
   /** The response is incomplete until `StateMachine.runDeferredReads` has run `deferredReads`. */
   | {
       readonly type: 'deleteRange';
       readonly deleteRange: DeleteRangeResult;
       readonly deferredReads: readonly DeferredRead[];
     }
-  | { readonly type: 'txn'; readonly txn: TxnResult; readonly deferredReads: readonly DeferredRead[] }
+  | { readonly type: 'txn'; readonly txn: EtcdTxnResult; readonly deferredReads: readonly DeferredRead[] }
   | { readonly type: 'act'; readonly act: ActResult; readonly hasReleased: boolean }
   | { readonly type: 'compact' }
   | { readonly type: 'leaseGrant'; readonly id: bigint; readonly ttlSeconds: number }

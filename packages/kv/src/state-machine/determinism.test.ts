@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng, runSteps, type Steps, utf8 } from '@muster/base';
-import type { Origin } from '../api/auth-api.ts';
+import type { Principal } from '../api/auth-api.ts';
 import type { PutRequest, RequestOp } from '../api/types.ts';
 import { decodeCommand, encodeCommand } from '../commands/command-codec.ts';
 import type { Command } from '../commands/commands.ts';
@@ -77,7 +77,7 @@ class Generator {
     return prng.pick(makers)();
   }
 
-  origin(authRevision: number): Origin {
+  origin(authRevision: number): Principal {
     const prng = this.#prng;
     if (prng.chance(0.7)) return 'internal';
     if (prng.chance(0.3)) return 'anonymous';

@@ -1,15 +1,15 @@
 import { assert, EMPTY_BYTES, mark, runSteps, type Steps } from '@muster/base';
 import { idToHex, KvError } from '@muster/contract';
-import type { Origin } from '../api/auth-api.ts';
+import type { Principal } from '../api/auth-api.ts';
 import type { HashKvResult } from '../api/etcd-api.ts';
 import type {
   Alarm,
+  EtcdTxnResult,
   Event,
   MemberInfo,
   RangeRequest,
   RangeResult,
   TxnRequest,
-  TxnResult,
 } from '../api/types.ts';
 import { checkCommand } from '../auth/auth-checks.ts';
 import { AuthStore } from '../auth/auth-store.ts';
@@ -190,7 +190,7 @@ export class StateMachine {
   }
 
   /** `index` is the command's log index, which becomes part of a login's token. */
-  apply(command: Command, origin?: Origin, index?: number): ApplyOutcome {
+  apply(command: Command, origin?: Principal, index?: number): ApplyOutcome {
     const outcome = runSteps(this.applySteps(command, origin, index));
     const result = 'result' in outcome ? outcome.result : outcome.applied;
     if (result && 'deferredReads' in result) runSteps(this.runDeferredReads(result.deferredReads));
@@ -202,7 +202,7 @@ export class StateMachine {
    * engine's open unit changes, and the first step changes nothing unless it is also the last. Other commands,
    * compaction and `engine.commit` must wait until it has finished.
    */
-  *applySteps(command: Command, origin: Origin = 'anonymous', index = 0): Steps<ApplyOutcome> {
+  *applySteps(command: Command, origin: Principal = 'anonymous', index = 0): Steps<ApplyOutcome> {
     const refusal = alarmRefusal(command, this.cluster) ?? this.refusalFor(command, origin);
     if (refusal) return { revision: this.currentRevision, events: [], error: refusal };
     const before = this.currentRevision;
@@ -233,7 +233,7 @@ export class StateMachine {
   }
 
   /** Root has no limit, and without authentication everybody is root: either could delete the whole store anyway. */
-  #deleteLimitOf(origin: Origin): number | undefined {
+  #deleteLimitOf(origin: Principal): number | undefined {
     const isLimited = this.auth.enabled && typeof origin === 'object' && !this.auth.isRoot(origin.username);
     return isLimited ? this.#deleteBytesMax : undefined;
   }
@@ -247,7 +247,7 @@ export class StateMachine {
   }
 
   /** Returns the error if the origin is not currently permitted to run the command. */
-  refusalFor(command: Command, origin: Origin): KvError | undefined {
+  refusalFor(command: Command, origin: Principal): KvError | undefined {
     if (!this.auth.enabled) return undefined;
     try {
       checkCommand(this.auth, origin, this.leases, command);
@@ -328,7 +328,7 @@ export class StateMachine {
   }
 
   /** Runs a read-only transaction in steps, like `rangeSteps`. Throws `COMPACTED` or `FUTURE_REVISION`. */
-  readTxnSteps(request: TxnRequest): Steps<TxnResult> {
+  readTxnSteps(request: TxnRequest): Steps<EtcdTxnResult> {
     assert(isReadOnlyTxn(request), 'a transaction that writes has to be applied');
     return readTxnSteps(this.#store, request);
   }

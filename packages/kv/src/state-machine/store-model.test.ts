@@ -10,13 +10,13 @@ import { type ModelOutcome, StoreModel } from '../../test/store-model.ts';
 import type {
   Compare,
   DeleteRangeRequest,
+  EtcdTxnResult,
   PutRequest,
   RangeRequest,
   RangeResult,
   RequestOp,
   ResponseOp,
   TxnRequest,
-  TxnResult,
 } from '../api/types.ts';
 import type { Command } from '../commands/commands.ts';
 import { isReadOnlyTxn } from '../txn/preconditions.ts';
@@ -146,7 +146,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 const rangeText = ({ kvs, more, count, revision }: RangeResult): string =>
   `[${kvs.map(kvText).join(', ')}]${more ? ' more' : ''} of ${count}@${revision}`;
 
-function txnText({ succeeded, responses }: TxnResult): string {
+function txnText({ succeeded, responses }: EtcdTxnResult): string {
   const answers = responses.map((response): string => {
     if (response.type === 'range') return rangeText(response.range);
     if (response.type === 'txn') return `txn@${response.txn.revision} ${txnText(response.txn)}`;

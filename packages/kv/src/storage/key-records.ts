@@ -198,13 +198,13 @@ function readLinks(reader: ByteReader, main: number, flags: number): ChainLinks 
 }
 
 /** A decoded `revisions` record. For a deletion, `kv` has only key and modRevision; the rest is zero. */
-export type Change = {
+export type RevisionRecord = {
   readonly deleted: boolean;
   readonly prev: Revision | undefined;
   readonly kv: KeyValue;
 };
 
-export function decodeChange(main: number, record: Uint8Array): Change {
+export function decodeChange(main: number, record: Uint8Array): RevisionRecord {
   const reader = new ByteReader(record);
   const flags = readFlags(reader);
   const { prev } = readLinks(reader, main, flags);

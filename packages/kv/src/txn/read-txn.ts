@@ -1,7 +1,7 @@
 /** Read-only transactions. They read at one revision, in steps, while other commands are applied. */
 import type { Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { Compare, RangeRequest, ResponseOp, TxnRequest, TxnResult } from '../api/types.ts';
+import type { Compare, EtcdTxnResult, RangeRequest, ResponseOp, TxnRequest } from '../api/types.ts';
 import { keyRange } from '../intervals/key-range.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import { eachHead, rangeSteps } from '../mvcc/range.ts';
@@ -16,7 +16,7 @@ type ChosenOp =
   | { readonly type: 'txn'; readonly txn: ChosenTxn };
 
 /** Reads at the revision of the first step. `COMPACTED` and `FUTURE_REVISION` are decided as of that step too. */
-export function* readTxnSteps(store: MvccStore, request: TxnRequest): Steps<TxnResult> {
+export function* readTxnSteps(store: MvccStore, request: TxnRequest): Steps<EtcdTxnResult> {
   store.counters.txns++;
   const { held, currentRevision, compactRevision } = store;
   // The revisions to be read depend on the compares, so hold everything that is readable now.
@@ -89,7 +89,7 @@ function* runTxn(
   { succeeded, ops }: ChosenTxn,
   at: number,
   memory: ReadMemory,
-): Steps<TxnResult> {
+): Steps<EtcdTxnResult> {
   const responses: ResponseOp[] = [];
   for (const op of ops) {
     if (op.type === 'txn') responses.push({ type: 'txn', txn: yield* runTxn(store, op.txn, at, memory) });

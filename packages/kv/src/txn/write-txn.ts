@@ -4,15 +4,15 @@ import type {
   Compare,
   DeleteRangeRequest,
   DeleteRangeResult,
+  EtcdPutResult,
+  EtcdTxnResult,
   KeyValue,
   PutRequest,
-  PutResult,
   RangeRequest,
   RangeResult,
   RequestOp,
   ResponseOp,
   TxnRequest,
-  TxnResult,
 } from '../api/types.ts';
 import { IntervalSet } from '../intervals/interval-set.ts';
 import { boundsOf, intervalBetween, keyRange } from '../intervals/key-range.ts';
@@ -156,7 +156,7 @@ export function* executeTxn(
   planned: PlannedTxn,
   deferredReads: DeferredRead[],
   deleted = new IntervalSet(),
-): Steps<TxnResult> {
+): Steps<EtcdTxnResult> {
   const responses: ResponseOp[] = [];
   for (const op of planned.ops) {
     if (writer.shouldPause()) yield* writer.pause();
@@ -203,7 +203,7 @@ function executeTxnPut(
   writer: RevisionWriter,
   put: PutRequest,
   deferredReads: DeferredRead[],
-): PutResult {
+): EtcdPutResult {
   if (!put.prevKv) return executePut(store, writer, put);
   const { main, changes } = writer;
   if (writer.prevBytes > PREV_BYTES_MAX) executePut(store, writer, { ...put, prevKv: false });
@@ -220,7 +220,7 @@ function executeTxnPut(
 }
 
 /** The put must have passed `checkPut` or `checkTxnPut`. */
-export function executePut(store: MvccStore, writer: RevisionWriter, put: PutRequest): PutResult {
+export function executePut(store: MvccStore, writer: RevisionWriter, put: PutRequest): EtcdPutResult {
   const { key, prevKv = false } = put;
   const head = store.head(key);
   let value = put.value ?? EMPTY_BYTES;

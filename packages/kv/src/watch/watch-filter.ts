@@ -38,17 +38,17 @@ export function rangeHolds(range: WatchRange, key: Uint8Array): boolean {
 }
 
 /** Selects which of a range's events a watch receives. */
-export type WatchOptions = {
+export type WatchEventFilter = {
   readonly noPut: boolean;
   readonly noDelete: boolean;
   readonly prevKv: boolean;
 };
 
-export function watchOptions(filters: readonly WatchFilter[] = [], prevKv = false): WatchOptions {
+export function watchOptions(filters: readonly WatchFilter[] = [], prevKv = false): WatchEventFilter {
   return { noPut: filters.includes('noput'), noDelete: filters.includes('nodelete'), prevKv };
 }
 
-export function passesFilters(options: WatchOptions, event: Event): boolean {
+export function passesFilters(options: WatchEventFilter, event: Event): boolean {
   return event.type === 'put' ? !options.noPut : !options.noDelete;
 }
 

@@ -1,7 +1,7 @@
 import { binaryString, TextMap } from '@muster/base';
 import type { Event } from '../api/types.ts';
 import { IntervalTree } from '../intervals/interval-tree.ts';
-import { passesFilters, type WatchOptions, type WatchRange, withoutPrevKv } from './watch-filter.ts';
+import { passesFilters, type WatchEventFilter, type WatchRange, withoutPrevKv } from './watch-filter.ts';
 
 /**
  * All watchers of one range with the same options. Those in `synced` have every event up to the newest revision and
@@ -9,7 +9,7 @@ import { passesFilters, type WatchOptions, type WatchRange, withoutPrevKv } from
  */
 export class WatchGroup<W> {
   readonly range: WatchRange;
-  readonly options: WatchOptions;
+  readonly options: WatchEventFilter;
   readonly synced: W[] = [];
   /** Watchers of any state; the group is dropped at zero. */
   members = 0;
@@ -20,7 +20,7 @@ export class WatchGroup<W> {
   /** The events of revision `lastMatched` while it is being published, if any watcher is synced. */
   events: Event[] = [];
 
-  constructor(range: WatchRange, options: WatchOptions, since: number) {
+  constructor(range: WatchRange, options: WatchEventFilter, since: number) {
     this.range = range;
     this.options = options;
     this.since = since;
@@ -66,7 +66,7 @@ export class WatchGroups<W> {
   }
 
   /** The group of (range, options), made when it is not there. `range` is not empty. */
-  ensure(range: WatchRange, options: WatchOptions, since: number): WatchGroup<W> {
+  ensure(range: WatchRange, options: WatchEventFilter, since: number): WatchGroup<W> {
     const slot = this.#slot(range) ?? this.#addSlot(range);
     const at = variant(options);
     let group = slot[at];
@@ -141,7 +141,7 @@ export class WatchGroups<W> {
 
 const NO_GROUPS: readonly never[] = [];
 
-function variant(options: WatchOptions): number {
+function variant(options: WatchEventFilter): number {
   return (options.noPut ? 1 : 0) | (options.noDelete ? 2 : 0) | (options.prevKv ? 4 : 0);
 }
 

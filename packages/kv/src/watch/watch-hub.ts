@@ -8,7 +8,7 @@ import {
 } from '@muster/admission';
 import { assert, type Clock, mark, Prng } from '@muster/base';
 import { ERRORS, type ErrorCode } from '@muster/contract';
-import type { Origin } from '../api/auth-api.ts';
+import type { Principal } from '../api/auth-api.ts';
 import type { ResponseHeader, WatchHandle, WatchRequest, WatchResponse, WatchSink } from '../api/etcd-api.ts';
 import type { Event, KeyValue } from '../api/types.ts';
 import type { ChangeListener } from '../mvcc/change-listener.ts';
@@ -193,7 +193,7 @@ export class WatchHub implements ChangeListener {
   watch(
     request: WatchRequest,
     sink: WatchSink,
-    holder: Origin = 'anonymous',
+    holder: Principal = 'anonymous',
     client?: ClientId,
   ): WatchHandle {
     const watcher = this.#makeWatcher(request, sink, holder, client);
@@ -223,13 +223,13 @@ export class WatchHub implements ChangeListener {
   }
 
   /** Whether a watch is open whose holder `matches`. */
-  hasHolder(matches: (holder: Origin) => boolean): boolean {
+  hasHolder(matches: (holder: Principal) => boolean): boolean {
     for (const watcher of this.#watchers) if (matches(watcher.holder)) return true;
     return false;
   }
 
   /** Cancels at once every watch for which `reasonAgainst` gives a reason. Its undelivered events are dropped. */
-  revoke(reasonAgainst: (holder: Origin, range: WatchRange) => string | undefined): void {
+  revoke(reasonAgainst: (holder: Principal, range: WatchRange) => string | undefined): void {
     for (const watcher of [...this.#watchers]) {
       if (watcher.state === 'closed' || !watcher.group) continue;
       const reason = reasonAgainst(watcher.holder, watcher.group.range);
@@ -314,7 +314,7 @@ export class WatchHub implements ChangeListener {
   #makeWatcher(
     request: WatchRequest,
     sink: WatchSink,
-    holder: Origin,
+    holder: Principal,
     client: ClientId | undefined,
   ): Watcher {
     const current = Math.max(this.#newest, this.#source.currentRevision);

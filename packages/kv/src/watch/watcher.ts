@@ -1,6 +1,6 @@
 import type { ClientId } from '@muster/admission';
 import { assert } from '@muster/base';
-import type { Origin } from '../api/auth-api.ts';
+import type { Principal } from '../api/auth-api.ts';
 import type { WatchHandle, WatchSink } from '../api/etcd-api.ts';
 import type { WatchGroup } from './watch-groups.ts';
 import type { WatchHub } from './watch-hub.ts';
@@ -20,7 +20,7 @@ export class Watcher implements WatchHandle {
   readonly owner: WatchHub;
   readonly sink: WatchSink;
   /** The user who watches. */
-  readonly holder: Origin;
+  readonly holder: Principal;
   /** The client that the watcher's work and quota count against. */
   readonly client: ClientId | undefined;
   /** Absent on a refused watcher. */
@@ -54,7 +54,7 @@ export class Watcher implements WatchHandle {
     sink: WatchSink,
     target: WatchGroup<Watcher> | string,
     at: Pick<Watcher, 'createdRevision' | 'next' | 'progressFloor' | 'startCompacted' | 'client'>,
-    holder: Origin,
+    holder: Principal,
   ) {
     this.holder = holder;
     this.client = at.client;

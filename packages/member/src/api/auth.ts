@@ -1,16 +1,16 @@
 import { EMPTY_BYTES, utf8, utf8Text } from '@muster/base';
 import { KvError, REVOKED_ROLE, ROOT } from '@muster/contract';
 import {
-  type CallOptions,
   type Command,
   checkRoot,
   checkUser,
   type EtcdApi,
-  type Origin,
+  type EtcdCallOptions,
   type Permission,
+  type Principal,
   type WithHeader,
 } from '@muster/kv';
-import type { Calls, Check } from './calls.ts';
+import type { Calls, PermissionCheck } from './calls.ts';
 import { Logins } from './logins.ts';
 import { Logouts } from './logouts.ts';
 
@@ -89,7 +89,7 @@ function userCalls(calls: Calls, logins: Logins) {
     },
 
     async userGet({ name }, options = {}) {
-      const check: Check = (auth, origin) => {
+      const check: PermissionCheck = (auth, origin) => {
         if (usernameOf(origin) === name) checkUser(auth, origin);
         else checkRoot(auth, origin);
       };
@@ -147,7 +147,7 @@ function roleCalls(calls: Calls) {
     },
 
     async roleGet({ role: name }, options = {}) {
-      const check: Check = (auth, origin) => {
+      const check: PermissionCheck = (auth, origin) => {
         const user = auth.user(usernameOf(origin) ?? '');
         if (user && (name === REVOKED_ROLE || user.roles.includes(name))) checkUser(auth, origin);
         else checkRoot(auth, origin);
@@ -188,7 +188,7 @@ function roleCalls(calls: Calls) {
 async function change(
   calls: Calls,
   command: ChangeCommand,
-  options: CallOptions,
+  options: EtcdCallOptions,
   text: string,
   about: Readonly<Record<string, string>> = {},
 ): Promise<WithHeader<unknown>> {
@@ -204,7 +204,7 @@ async function change(
 }
 
 /** Resolves with the client's user name, if it has one. Bad credentials are reported by the change itself. */
-async function nameOf(calls: Calls, options: CallOptions): Promise<string | undefined> {
+async function nameOf(calls: Calls, options: EtcdCallOptions): Promise<string | undefined> {
   try {
     return usernameOf(await calls.gate.identify(options));
   } catch {
@@ -228,6 +228,6 @@ function shortened(text: string): string {
   return text.length <= LOGGED_CHARS_MAX ? text : `${text.slice(0, LOGGED_CHARS_MAX)}…`;
 }
 
-function usernameOf(origin: Origin): string | undefined {
+function usernameOf(origin: Principal): string | undefined {
   return typeof origin === 'object' ? origin.username : undefined;
 }

@@ -1,6 +1,6 @@
 import { mark } from '@muster/base';
 import { formatEpoch, KvError } from '@muster/contract';
-import { type CallOptions, changesPermissions, type Origin } from '@muster/kv';
+import { changesPermissions, type EtcdCallOptions, type Principal } from '@muster/kv';
 import { hasLoginEnded } from '../apply/ended-logins.ts';
 import { SIMPLE_TOKEN } from '../apply/simple-tokens.ts';
 import { onLoginEnded } from '../apply/watch-permissions.ts';
@@ -14,7 +14,7 @@ export class Authenticator {
   /** Absent if tokens are simple ones. */
   readonly signed: SignedTokenVerifier | undefined;
   readonly #member: Member;
-  readonly #barrier: (options: CallOptions) => Promise<void>;
+  readonly #barrier: (options: EtcdCallOptions) => Promise<void>;
   readonly #isAboutToEnable: AuthPorts['isAboutToEnable'];
   /** The last entry about permissions that was in the log at the start. A client may have had a response for it. */
   readonly #authChangeIndex: number;
@@ -23,7 +23,7 @@ export class Authenticator {
   constructor(
     member: Member,
     signed: SignedTokens | undefined,
-    barrier: (options: CallOptions) => Promise<void>,
+    barrier: (options: EtcdCallOptions) => Promise<void>,
     isAboutToEnable?: AuthPorts['isAboutToEnable'],
   ) {
     this.#member = member;
@@ -48,7 +48,7 @@ export class Authenticator {
    * role root impersonates another. It returns a promise only if it has to wait, so
    * that the requests of one client keep their order. A member that has just joined or restarted may have to catch up first.
    */
-  identify(options: CallOptions): Origin | Promise<Origin> {
+  identify(options: EtcdCallOptions): Principal | Promise<Principal> {
     if (options.internal) return 'internal';
     this.#knowsPermissions ||= this.#hasCaughtUp();
     if (this.#knowsPermissions) return this.#ofCredentials(options);
@@ -67,12 +67,12 @@ export class Authenticator {
     );
   }
 
-  #ofCredentials(options: CallOptions): Origin | Promise<Origin> {
+  #ofCredentials(options: EtcdCallOptions): Principal | Promise<Principal> {
     if (!this.enabled) return this.#anonymous();
     const own = this.#ofOwnLogin(options);
     const { impersonate } = options;
     if (impersonate === undefined) return own;
-    const actAs = (origin: Origin): Origin => {
+    const actAs = (origin: Principal): Principal => {
       if (typeof origin === 'object' && this.#member.machine.auth.isRoot(origin.username))
         return this.#user(impersonate);
       throw new KvError('PERMISSION_DENIED');
@@ -80,19 +80,19 @@ export class Authenticator {
     return own instanceof Promise ? own.then(actAs) : actAs(own);
   }
 
-  #ofOwnLogin(options: CallOptions): Origin | Promise<Origin> {
+  #ofOwnLogin(options: EtcdCallOptions): Principal | Promise<Principal> {
     if (options.token !== undefined) return this.#proven(options) ?? this.#ofToken(options.token, options);
     if (options.certificateName !== undefined) return this.#user(options.certificateName);
     throw new KvError('USER_EMPTY');
   }
 
-  #anonymous(): Origin {
+  #anonymous(): Principal {
     if (!this.isEnabling) return 'anonymous';
     throw new KvError('UNAVAILABLE', { detail: 'authentication is being enabled: try again, with a login' });
   }
 
   /** Identifies the client again if users or roles have changed since `origin` was found. Throws as `identify` does. */
-  again(origin: Origin, options: CallOptions): Origin | Promise<Origin> {
+  again(origin: Principal, options: EtcdCallOptions): Principal | Promise<Principal> {
     if (origin === 'internal') return origin;
     if (!this.enabled) return 'anonymous';
     if (typeof origin === 'object') {
@@ -104,13 +104,13 @@ export class Authenticator {
   }
 
   /** Returns the user of an earlier call of the same request, unless its login has ended since. */
-  #proven({ login }: CallOptions): Origin | undefined {
+  #proven({ login }: EtcdCallOptions): Principal | undefined {
     if (!login?.isProven || login.user === undefined) return undefined;
     const { auth } = this.#member.machine;
     return hasLoginEnded(auth, login.user) ? undefined : { ...login.user, authRevision: auth.revision };
   }
 
-  #ofToken(token: string, options: CallOptions): Origin | Promise<Origin> {
+  #ofToken(token: string, options: EtcdCallOptions): Principal | Promise<Principal> {
     if (this.signed !== undefined) return this.#ofSigned(this.signed, token, options);
     const known = this.#ofKnownToken(token, options);
     if (known !== undefined) return known;
@@ -121,7 +121,7 @@ export class Authenticator {
     return this.#barrier(options).then(() => this.#ofKnownToken(token, options) ?? invalidToken());
   }
 
-  #ofKnownToken(token: string, options: CallOptions): Origin | undefined {
+  #ofKnownToken(token: string, options: EtcdCallOptions): Principal | undefined {
     const username = this.#member.tokens.use(token);
     return username === undefined ? undefined : this.#noted(username, options);
   }
@@ -130,12 +130,16 @@ export class Authenticator {
    * As in etcd, a signed token is valid only for the auth revision at which it was issued. A wiped or restored store
    * reaches the same revisions with other users and passwords, so the epoch must match too, if the token names one.
    */
-  #ofSigned(signed: SignedTokenVerifier, token: string, options: CallOptions): Origin | Promise<Origin> {
-    const finish = (claims: TokenClaims | undefined): Origin | Promise<Origin> => {
+  #ofSigned(
+    signed: SignedTokenVerifier,
+    token: string,
+    options: EtcdCallOptions,
+  ): Principal | Promise<Principal> {
+    const finish = (claims: TokenClaims | undefined): Principal | Promise<Principal> => {
       if (claims === undefined) return invalidToken();
       const isOfThisStore = () =>
         claims.epoch === undefined || claims.epoch === formatEpoch(this.#member.header(undefined));
-      const settle = (): Origin => {
+      const settle = (): Principal => {
         if (!isOfThisStore()) return invalidToken();
         if (claims.revision !== this.#member.machine.auth.revision) throw new KvError('AUTH_OLD_REVISION');
         return this.#noted(claims.username, options);
@@ -149,7 +153,7 @@ export class Authenticator {
   }
 
   /** Returns the user of a valid token, with what ends that login. */
-  #noted(username: string, { token, login }: CallOptions): Origin {
+  #noted(username: string, { token, login }: EtcdCallOptions): Principal {
     const { auth } = this.#member.machine;
     const hashedPassword = auth.user(username)?.hashedPassword ?? '';
     const user = { username, authRevision: auth.revision, hashedPassword, token };
@@ -160,7 +164,7 @@ export class Authenticator {
     return user;
   }
 
-  #user(username: string): Exclude<Origin, string> {
+  #user(username: string): Exclude<Principal, string> {
     return { username, authRevision: this.#member.machine.auth.revision };
   }
 }

@@ -5,11 +5,11 @@ import {
   type ApplyOutcome,
   type ApplyResult,
   type AuthStore,
-  type CallOptions,
   type Command,
+  type EtcdCallOptions,
   keepsValues,
   needsDryRun,
-  type Origin,
+  type Principal,
   type StateMachine,
   type WithHeader,
 } from '@muster/kv';
@@ -33,14 +33,14 @@ const KEPT_MIB_MAX = 32;
 
 const tooMany = () => new KvError('TOO_MANY_REQUESTS');
 
-const needsLeader = ({ requireLeader, internal }: CallOptions): boolean =>
+const needsLeader = ({ requireLeader, internal }: EtcdCallOptions): boolean =>
   Boolean(requireLeader) && !internal;
 
 /** A read returns this if a snapshot replaced the state under it, so that it has to start over. */
 const REPLACED = Symbol('replaced');
 
 /** Throws if `origin` lacks the permission for a call. */
-export type Check = (auth: AuthStore, origin: Origin) => void;
+export type PermissionCheck = (auth: AuthStore, origin: Principal) => void;
 
 type Result<T extends ApplyResult['type']> = Extract<ApplyResult, { type: T }>;
 
@@ -77,10 +77,10 @@ export class Calls {
    * up with the cluster before it denies permission.
    */
   async permit(
-    options: CallOptions,
-    check: Check,
-    identified: Origin | Promise<Origin> = this.#identify(options),
-  ): Promise<Origin> {
+    options: EtcdCallOptions,
+    check: PermissionCheck,
+    identified: Principal | Promise<Principal> = this.#identify(options),
+  ): Promise<Principal> {
     const origin = identified instanceof Promise ? await identified : identified;
     try {
       return await this.#checked(options, origin, check);
@@ -98,10 +98,10 @@ export class Calls {
    * long `read` should use `inSlices`.
    */
   async permitRead<T>(
-    options: CallOptions,
+    options: EtcdCallOptions,
     serializable: boolean,
-    check: Check,
-    read: (origin: Origin) => T | Promise<T | typeof REPLACED>,
+    check: PermissionCheck,
+    read: (origin: Principal) => T | Promise<T | typeof REPLACED>,
   ): Promise<T> {
     const identified = this.#identify(options);
     const origin = identified instanceof Promise ? await identified : identified;
@@ -127,7 +127,7 @@ export class Calls {
    * Identifies the client. A call that requires a leader first waits for the end of an election. It has done nothing by
    * then, so it can still be refused if the member turns out to be cut off.
    */
-  #identify(options: CallOptions): Origin | Promise<Origin> {
+  #identify(options: EtcdCallOptions): Principal | Promise<Principal> {
     if (!needsLeader(options) || this.member.soft.leader !== NONE) return this.gate.identify(options);
     // Whether the epoch matters, and whether a learner may answer, is up to the call itself.
     const { epoch: _, ...waiting } = options;
@@ -135,7 +135,7 @@ export class Calls {
   }
 
   /** Waits for a later iteration of the event loop, so that many reads released together do not block it. */
-  #yield(options: CallOptions): Promise<void> {
+  #yield(options: EtcdCallOptions): Promise<void> {
     const leave = acquire(this.#reads, getClientAddress(options));
     const resumed = this.member.scheduler.yield(options.caller);
     void resumed.then(leave);
@@ -143,13 +143,13 @@ export class Calls {
   }
 
   /** Runs work that does not look at the state, in slices if it is long. */
-  compute<T>({ caller }: CallOptions, steps: Steps<T>): T | Promise<T> {
+  compute<T>({ caller }: EtcdCallOptions, steps: Steps<T>): T | Promise<T> {
     return this.member.scheduler.run(steps, caller, tooMany);
   }
 
   /** Runs a long read: the first slice at once, the others in later iterations of the event loop. */
   inSlices<T extends object>(
-    options: CallOptions,
+    options: EtcdCallOptions,
     stepsOf: (machine: StateMachine) => Steps<T>,
   ): WithHeader<T> | Promise<WithHeader<T> | typeof REPLACED> {
     const steps = this.#wanted(options, stepsOf);
@@ -158,7 +158,7 @@ export class Calls {
   }
 
   *#wanted<T extends object>(
-    { caller, signal }: CallOptions,
+    { caller, signal }: EtcdCallOptions,
     stepsOf: (machine: StateMachine) => Steps<T>,
   ): Steps<WithHeader<T> | typeof REPLACED> {
     const { machine, clock } = this.member;
@@ -186,7 +186,7 @@ export class Calls {
     }
   }
 
-  async #checked(options: CallOptions, before: Origin, check: Check): Promise<Origin> {
+  async #checked(options: EtcdCallOptions, before: Principal, check: PermissionCheck): Promise<Principal> {
     if (this.#isSlowToCheck(before) && this.member.scheduler.shouldYield) await this.#yield(options);
     let now = this.gate.again(before, options);
     while (now instanceof Promise) now = this.gate.again(await now, options);
@@ -195,7 +195,7 @@ export class Calls {
   }
 
   /** The check of a lease may visit one key for each of the user's permissions, so such a user's checks yield first. */
-  #isSlowToCheck(origin: Origin): boolean {
+  #isSlowToCheck(origin: Principal): boolean {
     return (
       typeof origin === 'object' && this.member.machine.auth.permissionsOf(origin.username)?.areMany === true
     );
@@ -206,7 +206,7 @@ export class Calls {
    * the client requires a leader and that is lost, or the request is for another store. Internal requests are always
    * served.
    */
-  admit(options: CallOptions, forLearners = false): void {
+  admit(options: EtcdCallOptions, forLearners = false): void {
     if (options.internal) return;
     if (!forLearners && this.member.isLearner) throw new KvError('LEARNER_UNSUPPORTED');
     this.requireLeader(options);
@@ -214,7 +214,7 @@ export class Calls {
   }
 
   /** Throws `NO_LEADER` if the client requires a leader and there has been none for longer than an election takes. */
-  requireLeader({ requireLeader }: CallOptions, hasLeader = this.member.soft.leader !== NONE): void {
+  requireLeader({ requireLeader }: EtcdCallOptions, hasLeader = this.member.soft.leader !== NONE): void {
     // STOPPED would leave the client in doubt whether its write was applied.
     if (requireLeader && this.member.removed) throw new KvError('NO_LEADER');
     if (requireLeader && !hasLeader && this.member.watchdog.lost) throw new KvError('NO_LEADER');
@@ -231,7 +231,7 @@ export class Calls {
     return { ...result, header: this.member.header(revision) };
   }
 
-  barrier(options: CallOptions, forLearners = false): Promise<void> {
+  barrier(options: EtcdCallOptions, forLearners = false): Promise<void> {
     return new Promise((resolve, reject) => {
       this.admit(options, forLearners);
       const leave = acquire(this.#reads, getClientAddress(options));
@@ -248,7 +248,7 @@ export class Calls {
 
   async write<T extends ApplyResult['type']>(
     command: Command,
-    options: CallOptions,
+    options: EtcdCallOptions,
     type: T,
   ): Promise<Result<T>> {
     const keeps = keepsValues(command);
@@ -276,7 +276,7 @@ export class Calls {
   }
 
   /** Measures the values that the command keeps, if the client may write them. */
-  async #keptBytes(command: Command, options: CallOptions): Promise<number> {
+  async #keptBytes(command: Command, options: EtcdCallOptions): Promise<number> {
     this.admit(options);
     await this.#writer(command, options);
     for (;;) {
@@ -287,7 +287,7 @@ export class Calls {
   }
 
   /** As in etcd, the member that reaches the quota raises the alarm, and the alarm stops writes on all members. */
-  async #refuseIfFull(command: Command, keptBytes: number, options: CallOptions): Promise<void> {
+  async #refuseIfFull(command: Command, keptBytes: number, options: EtcdCallOptions): Promise<void> {
     const { id: memberId, engine } = this.member;
     const isRaised = () =>
       this.member.machine.alarms().some((a) => a.memberId === memberId && a.alarm === 'nospace');
@@ -311,7 +311,7 @@ export class Calls {
    */
   async replicate<T extends ApplyResult['type']>(
     command: Command,
-    options: CallOptions,
+    options: EtcdCallOptions,
     type: T,
     keptBytes = 0,
   ): Promise<Result<T>> {
@@ -339,7 +339,7 @@ export class Calls {
   }
 
   /** Resolves with the function that releases the permit, which does nothing if the time is up or the client is gone. */
-  #permitToRetry(options: CallOptions, endMs: number): Promise<() => void> {
+  #permitToRetry(options: EtcdCallOptions, endMs: number): Promise<() => void> {
     const { clock } = this.member;
     const leave = acquire(this.#writes, getClientAddress(options));
     return new Promise<() => void>((resolve) => {
@@ -354,7 +354,7 @@ export class Calls {
    * Returns whether a write failed only because this member identified its client by stale permissions. Such a write changed
    * nothing and can be retried. A signed token names its revision, so its retry fails at once.
    */
-  #mayKnowBetter(error: unknown, origin: Origin, { token, certificateName }: CallOptions): boolean {
+  #mayKnowBetter(error: unknown, origin: Principal, { token, certificateName }: EtcdCallOptions): boolean {
     if (!(error instanceof KvError)) return false;
     if (typeof origin === 'object') return error.code === 'AUTH_OLD_REVISION';
     const hasCredential = token !== undefined || certificateName !== undefined;
@@ -362,12 +362,12 @@ export class Calls {
   }
 
   /** Identifies the client and checks its permission. It returns a promise only if it must wait, to keep writes in order. */
-  #writer(command: Command, options: CallOptions): Origin | Promise<Origin> {
+  #writer(command: Command, options: EtcdCallOptions): Principal | Promise<Principal> {
     const { machine } = this.member;
     const origin = this.#identify(options);
     const isQuick = !(origin instanceof Promise) && !this.#isSlowToCheck(origin);
     if (isQuick && machine.refusalFor(command, origin) === undefined) return origin;
-    const check: Check = (_, now) => {
+    const check: PermissionCheck = (_, now) => {
       const refusal = this.member.machine.refusalFor(command, now);
       if (refusal) throw refusal;
     };
@@ -376,9 +376,9 @@ export class Calls {
 
   #submit<T extends ApplyResult['type']>(
     command: Command,
-    options: CallOptions,
+    options: EtcdCallOptions,
     type: T,
-    origin: Origin,
+    origin: Principal,
     keptBytes: number,
   ): Promise<Result<T>> {
     return new Promise((resolve, reject) => {
@@ -418,7 +418,7 @@ export class Calls {
    * Reads the ranges and previous values that the response to a write still lacks. It must be called synchronously
    * after the apply, because its first step pins the revision that it reads.
    */
-  async #withReads(result: Result<'txn' | 'deleteRange'>, options: CallOptions): Promise<typeof result> {
+  async #withReads(result: Result<'txn' | 'deleteRange'>, options: EtcdCallOptions): Promise<typeof result> {
     const { machine, scheduler } = this.member;
     const reads = machine.runDeferredReads(result.deferredReads);
     reads.next();
@@ -439,7 +439,7 @@ export class Calls {
   }
 
   /** Runs `call`, which checks a permission and asks the leader, with a permit. The wait counts against its timeout. */
-  forward<T>(options: CallOptions, call: (deadlineMs: number) => Promise<T>): Promise<T> {
+  forward<T>(options: EtcdCallOptions, call: (deadlineMs: number) => Promise<T>): Promise<T> {
     const { clock, scheduler } = this.member;
     const timeoutMs = this.member.timeoutMs(options.timeoutMs);
     const deadlineMs = clock.nowMs() + timeoutMs;
@@ -457,7 +457,7 @@ export class Calls {
   /** Call this inside `forward`, which bounds how many such calls wait. */
   async callLeader<T extends 'keepAlive' | 'timeToLive' | 'learnerReady'>(
     call: MemberCall & { readonly type: T },
-    options: CallOptions,
+    options: EtcdCallOptions,
     deadlineMs: number,
   ): Promise<Extract<MemberAnswer, { type: T }>> {
     this.admit(options);
@@ -485,7 +485,7 @@ function acquire(limiter: Limiter, address: string | undefined): Release {
   return release;
 }
 
-function reportLateApply(outcome: ApplyOutcome | undefined, { onLateApply }: CallOptions): void {
+function reportLateApply(outcome: ApplyOutcome | undefined, { onLateApply }: EtcdCallOptions): void {
   if (outcome === undefined) return;
   const result = 'error' in outcome ? outcome.applied : outcome.result;
   if (result?.type === 'txn') onLateApply?.(result.txn);

@@ -1,23 +1,23 @@
 import { LIMITS, Limiter } from '@muster/admission';
 import { KvError } from '@muster/contract';
 import {
-  type CallOptions,
   type Command,
   checkRoot,
   checkUser,
   type EtcdApi,
+  type EtcdCallOptions,
   type MemberInfo,
 } from '@muster/kv';
 import { majority } from '@muster/raft';
 import type { Member } from '../main-loop/member.ts';
 import { probeQuorum } from '../membership/quorum-probe.ts';
 import {
-  type ClusterView,
   checkAdd,
   checkedPeerUrls,
   checkPromote,
   checkRemove,
   isStarted,
+  type MembershipView,
   votersOf,
 } from '../membership/reconfig-checks.ts';
 import type { Calls } from './calls.ts';
@@ -111,7 +111,7 @@ function serializedChanges(calls: Calls) {
   const { member } = calls;
   const { strictReconfigCheck } = member.options.membership;
   const changes = new Limiter(LIMITS.membershipChanges, member.clock);
-  return (command: Change, options: CallOptions, check: (view: ClusterView) => void) => {
+  return (command: Change, options: EtcdCallOptions, check: (view: MembershipView) => void) => {
     const { clock } = member;
     const run = (timeoutMs: number) => {
       const deadlineMs = clock.nowMs() + timeoutMs;
@@ -130,7 +130,7 @@ function serializedChanges(calls: Calls) {
 }
 
 type StrictSteps<T> = {
-  readonly check: (view: ClusterView) => void;
+  readonly check: (view: MembershipView) => void;
   readonly propose: (command: Change) => Promise<T>;
   readonly leftMs: () => number;
 };
@@ -187,7 +187,7 @@ async function requireAnswers(
   throw new KvError('UNHEALTHY_CLUSTER', { detail });
 }
 
-function viewOf({ id: self, machine, options }: Member): ClusterView {
+function viewOf({ id: self, machine, options }: Member): MembershipView {
   return { self, members: machine.members(), connectedForMs: (id) => options.transport.connectedForMs(id) };
 }
 

@@ -8,7 +8,7 @@ import {
   isSerializableTxn,
   type KeyValue,
   needsDryRun,
-  type Origin,
+  type Principal,
   type RangeRequest,
   type RangeResult,
   validateDeleteRange,
@@ -18,7 +18,7 @@ import {
   type WithHeader,
 } from '@muster/kv';
 import type { Member } from '../main-loop/member.ts';
-import type { Calls, Check } from './calls.ts';
+import type { Calls, PermissionCheck } from './calls.ts';
 
 /** etcd's KV service. Reads check permissions here; for writes `Calls.write` does, with kv's `checkCommand`. */
 export function kvService(calls: Calls) {
@@ -28,7 +28,7 @@ export function kvService(calls: Calls) {
       validateRange(request);
       const { key, rangeEnd, serializable = false } = request;
       calls.admit(options, serializable);
-      const check: Check = (auth, origin) => checkRead(auth, origin, key, rangeEnd);
+      const check: PermissionCheck = (auth, origin) => checkRead(auth, origin, key, rangeEnd);
       const isShort = !rangeEnd?.length || (request.countOnly && request.uncounted);
       return await calls.permitRead(options, serializable, check, (origin) =>
         isShort
@@ -55,7 +55,7 @@ export function kvService(calls: Calls) {
     async txn(txn, options = {}) {
       const validated = calls.compute(options, validateTxnSteps(txn, member.limits.txnOpsMax));
       if (validated instanceof Promise) await validated;
-      const check: Check = (auth, origin) => checkTxn(auth, origin, member.machine.leases, txn);
+      const check: PermissionCheck = (auth, origin) => checkTxn(auth, origin, member.machine.leases, txn);
       if (isReadOnlyTxn(txn)) {
         calls.admit(options);
         return calls.permitRead(options, isSerializableTxn(txn), check, () =>
@@ -87,7 +87,7 @@ export function kvService(calls: Calls) {
 }
 
 /** Answers a range that takes one step. */
-function readShort(member: Member, request: RangeRequest, origin: Origin): WithHeader<RangeResult> {
+function readShort(member: Member, request: RangeRequest, origin: Principal): WithHeader<RangeResult> {
   const { revision, kvs, more, count } = member.machine.range(request);
   const header = member.header(revision);
   const renewedSeconds = kvs[0] && renewWithRead(member, request, kvs[0], origin);
@@ -100,7 +100,12 @@ function readShort(member: Member, request: RangeRequest, origin: Origin): WithH
  * Follows `renewLease`, and returns the lease's TTL, or 0 if it was not renewed. A renewal needs a leader that a majority has
  * confirmed since the request arrived, and the read index of a linearizable read is that confirmation.
  */
-function renewWithRead(member: Member, request: RangeRequest, { lease }: KeyValue, origin: Origin): number {
+function renewWithRead(
+  member: Member,
+  request: RangeRequest,
+  { lease }: KeyValue,
+  origin: Principal,
+): number {
   const { renewLease, serializable, revision } = request;
   if (renewLease === undefined || serializable || revision || !member.lessor.primary) return 0;
   if (lease === 0n || (renewLease !== 0n && renewLease !== lease)) return 0;

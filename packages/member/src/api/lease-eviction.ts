@@ -1,6 +1,6 @@
 import { mark, type Steps } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
-import { type CallOptions, checkUser, type LeaseTable } from '@muster/kv';
+import { checkUser, type EtcdCallOptions, type LeaseTable } from '@muster/kv';
 import type { Calls } from './calls.ts';
 
 /** One search collects up to this share of all leases, which spreads its cost over many grants. */
@@ -35,7 +35,7 @@ export class LeaseEviction {
   }
 
   /** Resolves when there is room for one more lease; rejects when all hold keys. */
-  async makeRoom(options: CallOptions): Promise<void> {
+  async makeRoom(options: EtcdCallOptions): Promise<void> {
     await this.#calls.permit(options, checkUser);
     while (this.isFull) {
       const id = await this.#next();

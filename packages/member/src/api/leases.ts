@@ -3,18 +3,18 @@ import { runSteps, type Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import {
   type ActRequest,
-  type CallOptions,
   type Command,
   checkLease,
   checkReadAll,
   checkUser,
   type EtcdApi,
-  type Origin,
+  type EtcdCallOptions,
+  type Principal,
   type StateMachine,
 } from '@muster/kv';
 import type { Member } from '../main-loop/member.ts';
 import type { LeaseCall } from '../requests/member-call-codec.ts';
-import type { Calls, Check } from './calls.ts';
+import type { Calls, PermissionCheck } from './calls.ts';
 import { LeaseEviction } from './lease-eviction.ts';
 
 /** The errors of a client that is not logged in, as opposed to a user who lacks a permission. */
@@ -110,8 +110,8 @@ function buildAct(member: Member, act: ActRequest): Command {
 }
 
 /** The keys are checked last, because a lease may get a key that the client must not read while the ids are listed. */
-function listLeases(calls: Calls, options: CallOptions) {
-  function* list({ auth, leases }: StateMachine, origin: Origin): Steps<{ leases: readonly bigint[] }> {
+function listLeases(calls: Calls, options: EtcdCallOptions) {
+  function* list({ auth, leases }: StateMachine, origin: Principal): Steps<{ leases: readonly bigint[] }> {
     const check = checkReadAll(auth, origin, (keyBytes) => leases.attachedKeys(keyBytes));
     const ids = yield* leases.idsInSteps();
     yield* check;
@@ -123,9 +123,9 @@ function listLeases(calls: Calls, options: CallOptions) {
 }
 
 /** With `legacy`, a client that is not logged in may renew any lease. */
-function permitRenewal(calls: Calls, id: bigint, options: CallOptions): Promise<Origin> {
-  const check: Check = (auth, origin) => checkLease(auth, origin, calls.member.machine.leases, id);
-  return calls.permit(options, check).catch((error): Origin => {
+function permitRenewal(calls: Calls, id: bigint, options: EtcdCallOptions): Promise<Principal> {
+  const check: PermissionCheck = (auth, origin) => checkLease(auth, origin, calls.member.machine.leases, id);
+  return calls.permit(options, check).catch((error): Principal => {
     if (!calls.ports.legacy || !UNIDENTIFIED.has(KvError.from(error).code)) throw error;
     return 'internal';
   });
@@ -138,8 +138,8 @@ function permitRenewal(calls: Calls, id: bigint, options: CallOptions): Promise<
 function askLeader<T extends LeaseCall['type']>(
   calls: Calls,
   call: LeaseCall & { readonly type: T },
-  options: CallOptions,
-  permit: () => Promise<Origin>,
+  options: EtcdCallOptions,
+  permit: () => Promise<Principal>,
 ) {
   return calls.forward(options, async (deadlineMs) => {
     for (let retries = 0; ; retries++) {
@@ -164,10 +164,10 @@ function askLeader<T extends LeaseCall['type']>(
  * Reads a lease's keys like a linearizable range, unless its first key is denied already. It does so here and not on
  * the leader, because only this member can charge the client. Returns `undefined` if there is no such lease.
  */
-async function listKeys(calls: Calls, id: bigint, options: CallOptions) {
+async function listKeys(calls: Calls, id: bigint, options: EtcdCallOptions) {
   const first = (keyBytes: number) => [calls.member.machine.leases.keyBatch(id, 1, undefined, keyBytes).keys];
-  const checkFirst: Check = (auth, origin) => runSteps(checkReadAll(auth, origin, first));
-  function* list({ auth, leases }: StateMachine, origin: Origin): Steps<{ keys?: readonly Uint8Array[] }> {
+  const checkFirst: PermissionCheck = (auth, origin) => runSteps(checkReadAll(auth, origin, first));
+  function* list({ auth, leases }: StateMachine, origin: Principal): Steps<{ keys?: readonly Uint8Array[] }> {
     if (!leases.has(id)) return {};
     // The check is created now, so that it goes by the permissions at which the client was identified.
     const check = checkReadAll(auth, origin, () => batchesOf(keys));

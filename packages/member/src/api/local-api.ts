@@ -1,4 +1,4 @@
-import { type CallOptions, checkUser, type EtcdApi } from '@muster/kv';
+import { checkUser, type EtcdApi, type EtcdCallOptions } from '@muster/kv';
 import type { Member } from '../main-loop/member.ts';
 import { authService } from './auth.ts';
 import type { AuthPorts } from './auth-ports.ts';
@@ -19,7 +19,7 @@ export interface LocalApi extends EtcdApi {
   /** The user of a simple token, which may have expired. It does not extend the token's life. */
   findUser(token: string): string | undefined;
   /** Identifies the client, and runs `read` before users or roles can change. There is no name while authentication is off. */
-  asUser<T>(options: CallOptions, read: (name: string | undefined) => T): Promise<T>;
+  asUser<T>(options: EtcdCallOptions, read: (name: string | undefined) => T): Promise<T>;
 }
 
 /** Puts etcd's services together. A call of `EtcdApi` that none of them implements is a type error here. */

@@ -2,7 +2,7 @@ import { assert, type Clock } from '@muster/base';
 import { KvError } from '@muster/contract';
 
 /** One password for one name from one source. */
-export type Attempt = {
+export type LoginAttempt = {
   /** How often it was sent. Services repeat their password, while a guesser has to try a new one each time. */
   times: number;
   /** When it was first sent, even if it was refused then. */
@@ -18,7 +18,7 @@ export type BackoffRules = {
 };
 
 type Waiting = {
-  readonly attempt: Attempt;
+  readonly attempt: LoginAttempt;
   /** The failures of its source, in a queue that several sources share. */
   readonly failures: number;
   readonly sinceMs: number;
@@ -75,7 +75,7 @@ export class LoginBackoff {
   }
 
   /** Resolves when the attempt may be checked; the caller must then call `leave`. Rejects with `TOO_MANY_LOGINS`. */
-  enter(attempt: Attempt, failures: number): Promise<void> {
+  enter(attempt: LoginAttempt, failures: number): Promise<void> {
     return new Promise((begin, refuse) => {
       this.#waiting.push({ attempt, failures, sinceMs: this.#clock.nowMs(), begin, refuse });
       this.#proceed();

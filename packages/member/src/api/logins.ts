@@ -1,6 +1,6 @@
 import { mark, PASSWORD_BYTES_MAX, utf8 } from '@muster/base';
 import { formatEpoch, KvError } from '@muster/contract';
-import type { AuthStore, CallOptions } from '@muster/kv';
+import type { AuthStore, EtcdCallOptions } from '@muster/kv';
 import type { Calls } from './calls.ts';
 import { PasswordVerifier } from './password-verifier.ts';
 
@@ -36,7 +36,7 @@ export class Logins {
   }
 
   /** Checks a password and resolves with a token. */
-  async logIn({ name, password }: Credentials, options: CallOptions): Promise<string> {
+  async logIn({ name, password }: Credentials, options: EtcdCallOptions): Promise<string> {
     const endMs = this.deadlineMs(options);
     await this.#calls.barrier(options);
     let verifiedHash: string | undefined;
@@ -66,13 +66,13 @@ export class Logins {
   }
 
   /** Returns the deadline of a request that begins now. */
-  deadlineMs({ timeoutMs }: CallOptions): number {
+  deadlineMs({ timeoutMs }: EtcdCallOptions): number {
     const { member } = this.#calls;
     return member.clock.nowMs() + member.timeoutMs(timeoutMs);
   }
 
   /** Returns the options with the timeout reduced to the time left until `endMs`. */
-  until(endMs: number, options: CallOptions): CallOptions {
+  until(endMs: number, options: EtcdCallOptions): EtcdCallOptions {
     return { ...options, timeoutMs: Math.max(0, endMs - this.#calls.member.clock.nowMs()) };
   }
 
@@ -94,7 +94,7 @@ export class Logins {
     { name, password }: Credentials,
     hashed: string | undefined,
     endMs: number,
-    { source, caller }: CallOptions,
+    { source, caller }: EtcdCallOptions,
   ): Promise<void> {
     let isCorrect: boolean;
     try {

@@ -1,7 +1,7 @@
 import { abortedWhen, getClientAddress, LIMITS, Limiter } from '@muster/admission';
 import { EMPTY_BYTES, sleep } from '@muster/base';
 import { KvError, LOGOUTS_ROLE, NO_PASSWORD_LOGIN, unless } from '@muster/contract';
-import type { CallOptions, Command } from '@muster/kv';
+import type { Command, EtcdCallOptions } from '@muster/kv';
 import { toLogoutRecord } from '../apply/ended-logins.ts';
 import { SIMPLE_TOKEN } from '../apply/simple-tokens.ts';
 import type { Calls } from './calls.ts';
@@ -25,7 +25,7 @@ export class Logouts {
   }
 
   /** Rejects with NOT_CAPABLE if the credentials stay valid, and with INVALID_AUTH_TOKEN if no member knows the token. */
-  async logOut(options: CallOptions): Promise<void> {
+  async logOut(options: EtcdCallOptions): Promise<void> {
     const { gate, member } = this.#calls;
     const { token, impersonate, caller } = options;
     await this.#calls.barrier(options);

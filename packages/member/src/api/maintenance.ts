@@ -2,10 +2,10 @@ import { LIMITS, Limiter } from '@muster/admission';
 import { ERRORS, KvError } from '@muster/contract';
 import {
   type Alarm,
-  type CallOptions,
   checkRoot,
   checkUser,
   type EtcdApi,
+  type EtcdCallOptions,
   type StatusResult,
   storeHashSteps,
 } from '@muster/kv';
@@ -99,7 +99,7 @@ async function refuseIfFull(member: Member, targetId: bigint): Promise<void> {
 function storageCalls(calls: Calls, maintenance: StorageMaintenance | undefined) {
   const hashes = new Limiter(LIMITS.hashes, calls.member.clock);
   let defragmenting = { done: Promise.resolve() };
-  const queued = async <T>(options: CallOptions, hash: () => Promise<T>): Promise<T> => {
+  const queued = async <T>(options: EtcdCallOptions, hash: () => Promise<T>): Promise<T> => {
     const origin = await calls.permit(options, checkRoot);
     calls.admit(options);
     const { caller, timeoutMs } = options;
@@ -152,7 +152,7 @@ function storageCalls(calls: Calls, maintenance: StorageMaintenance | undefined)
  * Waits until this member has the cluster's newest state, and with it the newest permissions. It gives up if the member is
  * cut off or its disk is full, because a backup is needed most then. The client's timeout must not shorten the wait.
  */
-async function catchUpIfPossible(calls: Calls, { signal }: CallOptions): Promise<void> {
+async function catchUpIfPossible(calls: Calls, { signal }: EtcdCallOptions): Promise<void> {
   const { member } = calls;
   const endMs = member.clock.nowMs() + member.timeoutMs();
   const attempt = { internal: true, timeoutMs: member.options.electionMs, ...(signal && { signal }) };

@@ -1,7 +1,7 @@
 import { clientAddress, LIMITS, Limiter } from '@muster/admission';
 import { type Clock, setRecent } from '@muster/base';
 import type { PasswordHasher } from './auth-ports.ts';
-import { type Attempt, type BackoffRules, LoginBackoff, tooMany } from './login-backoff.ts';
+import { type BackoffRules, type LoginAttempt, LoginBackoff, tooMany } from './login-backoff.ts';
 
 /** A correct password needs no new check for this long after its last login. */
 const REMEMBERED_MS = 10 * 60_000;
@@ -17,7 +17,7 @@ const NAME_CHARS_MAX = 64;
 
 type Lines = Map<string, LoginBackoff>;
 type Misses = Map<string, Set<string>>;
-type Sent = Attempt & { lastMs: number };
+type Sent = LoginAttempt & { lastMs: number };
 type Asked = { readonly attempt: Sent; readonly answer: Promise<boolean> };
 type Client = { readonly aborted: boolean };
 type Question = {
@@ -55,7 +55,7 @@ export class PasswordVerifier {
   readonly #right = new Map<string, number>();
   readonly #asked = new Map<string, Asked>();
   /** Keeps refused attempts, so that a client that retries goes before a newcomer. */
-  readonly #refused = new Map<string, Attempt>();
+  readonly #refused = new Map<string, LoginAttempt>();
   /**
    * The digests that missed the cache and have had no check, for each pair of source and name and for each name. A miss
    * already tells a guesser that the password is wrong, even if the attempt is then refused or abandoned. Many services
@@ -168,7 +168,7 @@ export class PasswordVerifier {
     lines: Lines,
     key: string,
     rules: BackoffRules,
-    attempt: Attempt,
+    attempt: LoginAttempt,
     look: () => Promise<boolean>,
     failuresOfSource = 0,
   ): Promise<boolean> {

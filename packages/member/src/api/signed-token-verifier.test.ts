@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { setImmediate as settled } from 'node:timers/promises';
 import { clientAddress, LIMITS } from '@muster/admission';
 import { ManualClock } from '@muster/base/testing';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import { collectionWorkOf, HASHED_CHARS_MAX } from '../../../../test/support/collection-work.ts';
 import type { Member } from '../main-loop/member.ts';
 import { Authenticator } from './authenticator.ts';
@@ -40,7 +40,7 @@ function slowGate() {
     verify: (token: string) => work(token, token === 'valid' ? ANN : undefined),
   };
   const gate = new Authenticator(member, signed, async () => {});
-  const ask = (token: string, options: CallOptions) =>
+  const ask = (token: string, options: EtcdCallOptions) =>
     Promise.resolve(gate.identify({ ...options, token })).then(
       () => 'admitted',
       (error) => error.code as string,
@@ -51,7 +51,7 @@ function slowGate() {
       await settled();
     }
   };
-  const flood = (calls: number, options: CallOptions) =>
+  const flood = (calls: number, options: EtcdCallOptions) =>
     Array.from({ length: calls }, (_, i) => ask(`forged ${i}`, options));
   return { gate, clock, begun, ask, finish, flood };
 }

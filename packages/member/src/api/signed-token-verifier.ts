@@ -1,7 +1,7 @@
 import { abortedWhen, getClientAddress, LIMITS, Limiter } from '@muster/admission';
 import { type Clock, TextMap } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import type { SignedTokens, TokenClaims } from './auth-ports.ts';
 
 /** New tokens are signed for this made-up address, because several logins share each. */
@@ -37,11 +37,11 @@ export class SignedTokenVerifier {
   }
 
   /** Resolves with `undefined` if the token is not valid. Rejects with `TOO_MANY_REQUESTS`, `TIMEOUT` or `CANCELED`. */
-  verify(token: string, options: CallOptions): TokenClaims | Promise<Claims> {
+  verify(token: string, options: EtcdCallOptions): TokenClaims | Promise<Claims> {
     return this.#tokens.recall(token) ?? this.#check(token, options);
   }
 
-  #check(token: string, options: CallOptions): Promise<Claims> {
+  #check(token: string, options: EtcdCallOptions): Promise<Claims> {
     const waiters: Waiters = this.#waiters.get(token) ?? new Set();
     this.#waiters.set(token, waiters);
     return new Promise((resolve, reject) => {
@@ -62,7 +62,7 @@ export class SignedTokenVerifier {
     });
   }
 
-  #queued<T>(options: CallOptions, job: () => Promise<T>, isAnswered = () => false): Promise<T> {
+  #queued<T>(options: EtcdCallOptions, job: () => Promise<T>, isAnswered = () => false): Promise<T> {
     const { caller, signal } = options;
     const client = abortedWhen(
       { address: getClientAddress(options) ?? '', connection: caller?.connection },

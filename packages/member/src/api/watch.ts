@@ -2,10 +2,10 @@ import { getClientAddress } from '@muster/admission';
 import { EMPTY_BYTES, mark, onAbort } from '@muster/base';
 import { ERRORS, KvError } from '@muster/contract';
 import {
-  type CallOptions,
   checkRead,
   type EtcdApi,
-  type Origin,
+  type EtcdCallOptions,
+  type Principal,
   pendingWatch,
   type WatchHandle,
   type WatchRequest,
@@ -15,7 +15,7 @@ import {
 import { ANY_USER_OF_THE_NAME } from '../apply/ended-logins.ts';
 import { reasonAgainstWatch } from '../apply/watch-permissions.ts';
 import type { Member } from '../main-loop/member.ts';
-import type { Calls, Check } from './calls.ts';
+import type { Calls, PermissionCheck } from './calls.ts';
 
 /** etcd's Watch service. A watch needs its login, and read access to its range, for as long as it lasts (see `revokeWatches`). */
 export function watchService(calls: Calls) {
@@ -29,7 +29,7 @@ export function watchService(calls: Calls) {
 }
 
 /** Never throws: the sink of a refused watch gets a single `canceled` response. */
-function open(calls: Calls, request: WatchRequest, sink: WatchSink, options: CallOptions): WatchHandle {
+function open(calls: Calls, request: WatchRequest, sink: WatchSink, options: EtcdCallOptions): WatchHandle {
   const { member } = calls;
   try {
     calls.admit(options);
@@ -40,10 +40,10 @@ function open(calls: Calls, request: WatchRequest, sink: WatchSink, options: Cal
     return member.hub.refuse(sink, KvError.from(error).message);
   }
   const { key, rangeEnd = EMPTY_BYTES } = request;
-  const reasonAgainst = (origin: Origin) =>
+  const reasonAgainst = (origin: Principal) =>
     reasonAgainstWatch(member.machine.auth, origin, { key, rangeEnd });
   const refuse = (error: unknown) => member.hub.refuse(sink, watchReason(error));
-  const startLate = (origin: Origin) => () => {
+  const startLate = (origin: Principal) => () => {
     // The permission may have been revoked since the check, when there was no watch to cancel yet.
     const reason = reasonAgainst(origin);
     if (reason === undefined) return start(member, request, sink, options, origin);
@@ -64,7 +64,7 @@ function open(calls: Calls, request: WatchRequest, sink: WatchSink, options: Cal
     if (!(origin instanceof Promise) && reasonAgainst(origin) === undefined) {
       return start(member, request, sink, options, origin);
     }
-    const check: Check = (auth, now) => checkRead(auth, now, key, request.rangeEnd);
+    const check: PermissionCheck = (auth, now) => checkRead(auth, now, key, request.rangeEnd);
     const begin = calls.permit(asking, check, origin).then(startLate, (error) => () => refuse(error));
     return pendingWatch(begin, asking.caller);
   } catch (error) {
@@ -76,15 +76,17 @@ function start(
   member: Member,
   request: WatchRequest,
   sink: WatchSink,
-  options: CallOptions,
-  origin: Origin,
+  options: EtcdCallOptions,
+  origin: Principal,
 ): WatchHandle {
   const { certificateName, token, impersonate } = options;
   // If authentication is enabled while the watch lasts, it belongs to the user that the certificate names.
   // A token takes precedence over the certificate, so a watch that came with one ends instead.
   const isNamed =
     origin === 'anonymous' && (token ?? impersonate) === undefined && certificateName !== undefined;
-  const holder: Origin = isNamed ? { username: certificateName, authRevision: ANY_USER_OF_THE_NAME } : origin;
+  const holder: Principal = isNamed
+    ? { username: certificateName, authRevision: ANY_USER_OF_THE_NAME }
+    : origin;
   const client = { address: getClientAddress(options), connection: options.caller?.connection ?? member };
   const watch = (into: WatchSink) => member.hub.watch(request, into, holder, client);
   return options.requireLeader ? new LeaderBoundWatch(member, watch, sink) : watch(sink);

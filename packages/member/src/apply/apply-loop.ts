@@ -1,6 +1,6 @@
 import { assert, IntegerMap, mark, type Steps } from '@muster/base';
 import { type ApplyOutcome, changesPermissions, decodeCommand, revokedLease } from '@muster/kv';
-import { type ConfState, decodeConfChange, type Entry, type SnapshotMeta } from '@muster/raft';
+import { type ConfState, decodeConfChange, type LogEntry, type SnapshotMeta } from '@muster/raft';
 import { commitAt } from '../replication/raft-meta.ts';
 import { type Applying, afterResponse, beforeResponse, onTermApplied } from './effects.ts';
 import { revokeWatches } from './watch-permissions.ts';
@@ -9,7 +9,7 @@ type Decoded = ReturnType<typeof decodeCommand>;
 type Applied = { readonly decoded: Decoded; readonly outcome: ApplyOutcome };
 
 /** A command that takes more than one iteration of the main loop. */
-type Long = { readonly entry: Entry; readonly decoded: Decoded; readonly steps: Steps<ApplyOutcome> };
+type Long = { readonly entry: LogEntry; readonly decoded: Decoded; readonly steps: Steps<ApplyOutcome> };
 
 /**
  * Applies committed entries in order, in batches bounded by time and count. Each batch is one engine unit, together
@@ -20,7 +20,7 @@ type Long = { readonly entry: Entry; readonly decoded: Decoded; readonly steps: 
  */
 export class ApplyLoop {
   readonly #member: Applying;
-  #queue: Entry[] = [];
+  #queue: LogEntry[] = [];
   #head = 0;
   #long: Long | undefined;
   /** The leases that queued entries revoke, each with the index of the last such entry. */
@@ -50,7 +50,7 @@ export class ApplyLoop {
     return this.#authChangeIndex > this.#member.meta.index;
   }
 
-  push(entries: readonly Entry[]): void {
+  push(entries: readonly LogEntry[]): void {
     for (const entry of entries) {
       this.#queue.push(entry);
       if (entry.type === 'config') continue;
@@ -98,7 +98,7 @@ export class ApplyLoop {
     let watchCost = 0;
     // A change of permissions ends the batch, so that watches are checked before they get later events.
     while (this.#head < end && machine.auth.generation === authBefore) {
-      const entry = this.#queue[this.#head] as Entry;
+      const entry = this.#queue[this.#head] as LogEntry;
       assert(entry.index === index + 1, () => `applying entry ${entry.index} after ${index}`);
       if (entry.type === 'config') confState = this.#configure(entry, confState, done);
       else if (entry.data.length > 0) {
@@ -163,7 +163,7 @@ export class ApplyLoop {
    * Applies a membership change. The table of members accepts or rejects it, identically on every member, and raft's
    * configuration follows in the same engine unit.
    */
-  #configure(entry: Entry, before: ConfState, done: Applied[]): ConfState {
+  #configure(entry: LogEntry, before: ConfState, done: Applied[]): ConfState {
     const change = decodeConfChange(entry.data);
     const decoded = decodeCommand(change.context);
     const outcome = this.#member.machine.apply(decoded.command, decoded.origin, entry.index);
@@ -176,7 +176,7 @@ export class ApplyLoop {
   }
 
   /** Applies a short command. A long one is returned after its first step, which changes nothing. */
-  #apply(entry: Entry, done: Applied[]): Long | undefined {
+  #apply(entry: LogEntry, done: Applied[]): Long | undefined {
     const decoded = decodeCommand(entry.data);
     const steps = this.#member.machine.applySteps(decoded.command, decoded.origin, entry.index);
     const first = steps.next();

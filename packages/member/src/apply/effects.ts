@@ -1,4 +1,4 @@
-import type { ApplyOutcome, Command, Origin } from '@muster/kv';
+import type { ApplyOutcome, Command, Principal } from '@muster/kv';
 import type { Lessor } from '../leases/lessor.ts';
 import type { Membership } from '../membership/membership.ts';
 import type { LeadershipTransfer } from '../replication/leadership-transfer.ts';
@@ -18,7 +18,7 @@ export type Applying = Requesting & {
 export function beforeResponse(
   member: Applying,
   command: Command,
-  origin: Origin,
+  origin: Principal,
   outcome: ApplyOutcome,
 ): void {
   const result = 'result' in outcome ? outcome.result : outcome.applied;
@@ -34,7 +34,7 @@ export function beforeResponse(
   }
 }
 
-function startLease({ machine, lessor }: Applying, id: bigint, origin: Origin): void {
+function startLease({ machine, lessor }: Applying, id: bigint, origin: Principal): void {
   const granted = machine.leases.get(id);
   if (granted) lessor.onGranted(id, granted.ttlSeconds, typeof origin === 'object' ? origin.username : '');
 }

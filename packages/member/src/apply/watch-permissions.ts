@@ -1,5 +1,5 @@
 import { KvError } from '@muster/contract';
-import { type AuthStore, type Identity, type Origin, watchReason } from '@muster/kv';
+import { type AuthStore, type Identity, type Principal, watchReason } from '@muster/kv';
 import type { MemberState } from '../state/member-state.ts';
 import type { Applying } from './effects.ts';
 import { hasLoginEnded, isUserGone } from './ended-logins.ts';
@@ -31,7 +31,7 @@ export function onLoginEnded(
 
 /** Whether this member would accept the token, or serves a watch that was opened with it. */
 export function holdsToken(member: Applying, token: string): boolean {
-  const matches = (holder: Origin) => typeof holder === 'object' && holder.token === token;
+  const matches = (holder: Principal) => typeof holder === 'object' && holder.token === token;
   if (member.tokens.whose(token) !== undefined || member.hub.hasHolder(matches)) return true;
   return [...member.loginListeners.values()].some(matches);
 }
@@ -39,7 +39,7 @@ export function holdsToken(member: Applying, token: string): boolean {
 /** Returns the cancel reason if the current users and permissions forbid the watch. An expired token does not end a watch. */
 export function reasonAgainstWatch(
   auth: AuthStore,
-  holder: Origin,
+  holder: Principal,
   range: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array },
 ): string | undefined {
   if (!auth.enabled || holder === 'internal') return undefined;

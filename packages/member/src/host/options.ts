@@ -42,7 +42,7 @@ export type MemberOptions = {
   readonly watchLimits?: Partial<WatchLimits>;
   /** A batch that takes longer to apply is counted and logged as slow. By default none is. */
   readonly slowApplyMs?: number;
-  readonly observe?: (what: Observation, value: number) => void;
+  readonly observe?: (what: ObservedQuantity, value: number) => void;
   /** Gets the milliseconds by which each tick is late. */
   readonly onTick?: (lateMs: number) => void;
   readonly limits?: Partial<MemberLimits>;
@@ -81,4 +81,4 @@ type MembershipPolicy = {
 };
 
 /** A duration or size that is reported value by value, for a histogram. */
-export type Observation = 'leaseTtlSeconds' | 'compactionMs' | 'compactionPauseMs';
+export type ObservedQuantity = 'leaseTtlSeconds' | 'compactionMs' | 'compactionPauseMs';

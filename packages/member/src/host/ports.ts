@@ -4,19 +4,19 @@
  */
 
 import type { MemberInfo, SnapshotChunk } from '@muster/kv';
-import type { Entry, HardState, Message, NodeId } from '@muster/raft';
+import type { HardState, LogEntry, Message, NodeId } from '@muster/raft';
 
 /** The verified contents of the write-ahead log at start. */
 export type WalContents = {
   readonly hardState: HardState | undefined;
   /** The entries are contiguous and start at `compactedIndex + 1`. */
-  readonly entries: readonly Entry[];
+  readonly entries: readonly LogEntry[];
   readonly compactedIndex: number;
   readonly compactedTerm: number;
 };
 
 /** A hard state and entries that are made durable together. */
-export type WalBatch = { readonly hardState?: HardState; readonly entries: readonly Entry[] };
+export type WalBatch = { readonly hardState?: HardState; readonly entries: readonly LogEntry[] };
 
 export interface Wal {
   /**

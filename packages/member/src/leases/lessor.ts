@@ -1,6 +1,6 @@
 import { assert, IntegerMap, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { Command, Lease } from '@muster/kv';
+import type { Command, LeaseRecord } from '@muster/kv';
 import type { Requesting } from '../requests/requests.ts';
 import { GracePeriod, getOverdueAtMs } from './grace-period.ts';
 import { RevokeQueue } from './revoke-queue.ts';
@@ -75,7 +75,7 @@ export class Lessor {
   #slot = 0;
   #expiries: RevokeQueue<Deadline>;
   /** The leases that a new leader has not looked at yet. */
-  #inherited: Iterator<Lease> | undefined;
+  #inherited: Iterator<LeaseRecord> | undefined;
   /** The time of the checkpoint that was postponed last. */
   #postponedToMs = 0;
   #primary = false;

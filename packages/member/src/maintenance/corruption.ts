@@ -5,7 +5,7 @@ import { FIRST_REVISION } from '@muster/kv/storage';
 import type { NodeId } from '@muster/raft';
 import type { MemberLog } from '../host/ports.ts';
 import type { Requesting } from '../requests/requests.ts';
-import { type Answer, mismatchedMembers } from './hash-mismatch.ts';
+import { type MemberHash, mismatchedMembers } from './hash-mismatch.ts';
 import { hashKeys } from './hashing.ts';
 
 /** How long a member may take to hash its data for another. */
@@ -80,7 +80,7 @@ export class CorruptionMonitor {
     await new Promise<void>((resolve, reject) =>
       member.reads.wait(undefined, (error) => (error ? reject(error) : resolve())),
     );
-    const own: Answer = { member: member.id, result: await hashKeys(this.#member, revision) };
+    const own: MemberHash = { member: member.id, result: await hashKeys(this.#member, revision) };
     const at = own.result.hashRevision;
     const others = await Promise.all(this.#others().map((id) => this.#ask(id, at)));
     const answers = [own, ...others.filter((other) => other !== undefined)];
@@ -121,7 +121,7 @@ export class CorruptionMonitor {
   }
 
   /** Asks a peer for its hash. On failure it logs a warning and resolves with `undefined`. */
-  async #ask(to: NodeId, revision: number, patience = PATIENT): Promise<Answer | undefined> {
+  async #ask(to: NodeId, revision: number, patience = PATIENT): Promise<MemberHash | undefined> {
     for (let round = 0; ; round++) {
       try {
         return { member: to, result: await this.#askOnce(to, revision, patience.timeoutMs) };

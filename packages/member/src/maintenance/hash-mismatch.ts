@@ -3,13 +3,13 @@ import type { HashKvResult } from '@muster/kv';
 import type { NodeId } from '@muster/raft';
 
 /** The hash that one member reported. */
-export type Answer = { readonly member: NodeId; readonly result: HashKvResult };
+export type MemberHash = { readonly member: NodeId; readonly result: HashKvResult };
 
 /**
  * Returns the members whose hash differs from that of the cluster's majority. Without a majority it is unknown whose data
  * is correct, and as in etcd the result is member 0.
  */
-export function mismatchedMembers(answers: readonly Answer[], clusterSize: number): readonly NodeId[] {
+export function mismatchedMembers(answers: readonly MemberHash[], clusterSize: number): readonly NodeId[] {
   const counts = new Map<number, number>();
   for (const { result } of answers) counts.set(result.hash, (counts.get(result.hash) ?? 0) + 1);
   if (counts.size < 2) return [];

@@ -1,7 +1,7 @@
 import { abortedWhen, whileWanted } from '@muster/admission';
 import type { Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
-import { type CallOptions, type EngineView, type HashKvResult, hashKvSteps } from '@muster/kv';
+import { type EngineView, type EtcdCallOptions, type HashKvResult, hashKvSteps } from '@muster/kv';
 import type { MemberState } from '../state/member-state.ts';
 
 /**
@@ -11,7 +11,7 @@ import type { MemberState } from '../state/member-state.ts';
 export async function hashView<T>(
   member: MemberState,
   stepsOf: (view: EngineView) => Steps<T>,
-  { caller, signal }: CallOptions,
+  { caller, signal }: EtcdCallOptions,
 ): Promise<T> {
   const client = abortedWhen(caller, () => caller?.aborted || signal?.aborted);
   const view = await new Promise<EngineView>((resolve, reject) =>
@@ -31,7 +31,7 @@ export async function hashView<T>(
 export function hashKeys(
   member: MemberState,
   revision: number,
-  call: CallOptions = {},
+  call: EtcdCallOptions = {},
 ): Promise<HashKvResult> {
   return hashView(member, (view) => hashKvSteps(view, revision), call);
 }

@@ -3,18 +3,18 @@ import { describe, it } from 'node:test';
 import { KvError } from '@muster/contract';
 import type { MemberInfo } from '@muster/kv';
 import {
-  type ClusterView,
   checkAdd,
   checkedPeerUrls,
   checkPromote,
   checkRemove,
   isCaughtUp,
+  type MembershipView,
 } from './reconfig-checks.ts';
 
 type Sketch = 'up' | 'young' | 'down' | 'unstarted' | 'learner';
 
 /** Member 1 is the one that checks. */
-function view(...sketches: Sketch[]): ClusterView {
+function view(...sketches: Sketch[]): MembershipView {
   const connected: Record<Sketch, number | undefined> = {
     up: 6000,
     young: 4000,
@@ -45,8 +45,8 @@ const outcome = (run: () => void): string => {
   }
 };
 
-const add = (cluster: ClusterView, isLearner = false) => outcome(() => checkAdd(cluster, isLearner));
-const remove = (cluster: ClusterView, id: bigint) =>
+const add = (cluster: MembershipView, isLearner = false) => outcome(() => checkAdd(cluster, isLearner));
+const remove = (cluster: MembershipView, id: bigint) =>
   outcome(() => checkRemove(cluster, cluster.members.find((m) => m.id === id) as MemberInfo));
 
 describe('strict reconfiguration checks', () => {

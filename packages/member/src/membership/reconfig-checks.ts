@@ -15,7 +15,7 @@ const PEER_URL = /^https?:\/\/(?:\[[0-9a-fA-F:.]{2,45}\]|[\p{L}\p{N}._-]{1,253})
 const SHOWN_CHARS = 300;
 
 /** The cluster as one member sees it. */
-export type ClusterView = {
+export type MembershipView = {
   readonly self: NodeId;
   readonly members: readonly MemberInfo[];
   readonly connectedForMs: (member: NodeId) => number | undefined;
@@ -26,7 +26,7 @@ export type ClusterView = {
  * (docs/internals/etcd-behaviour.md#reconfiguration-checks). They throw etcd's error if a change would leave the
  * cluster without a running majority.
  */
-export function checkAdd(view: ClusterView, isLearner: boolean): void {
+export function checkAdd(view: MembershipView, isLearner: boolean): void {
   const voters = votersOf(view);
   if (!isLearner) {
     const started = voters.filter(isStarted).length;
@@ -39,7 +39,7 @@ export function checkAdd(view: ClusterView, isLearner: boolean): void {
   }
 }
 
-export function checkRemove(view: ClusterView, leaving: MemberInfo): void {
+export function checkRemove(view: MembershipView, leaving: MemberInfo): void {
   if (leaving.isLearner) return;
   const staying = votersOf(view).filter((member) => member.id !== leaving.id);
   const started = staying.filter(isStarted).length;
@@ -51,7 +51,7 @@ export function checkRemove(view: ClusterView, leaving: MemberInfo): void {
   if (healthy(view, staying) < majority(staying.length)) throw new KvError('UNHEALTHY_CLUSTER');
 }
 
-export function checkPromote(view: ClusterView): void {
+export function checkPromote(view: MembershipView): void {
   const voters = votersOf(view);
   const started = voters.filter(isStarted).length + 1;
   if (started < majority(voters.length + 1)) throw new KvError('MEMBER_NOT_ENOUGH_STARTED');
@@ -67,11 +67,11 @@ export function isStarted(member: MemberInfo): boolean {
   return member.name !== '';
 }
 
-export function votersOf(view: ClusterView): readonly MemberInfo[] {
+export function votersOf(view: MembershipView): readonly MemberInfo[] {
   return view.members.filter((member) => !member.isLearner);
 }
 
-function healthy(view: ClusterView, voters: readonly MemberInfo[]): number {
+function healthy(view: MembershipView, voters: readonly MemberInfo[]): number {
   const isHealthy = ({ id }: MemberInfo) => id === view.self || (view.connectedForMs(id) ?? 0) > HEALTHY_MS;
   return voters.filter(isHealthy).length;
 }

@@ -3,13 +3,13 @@ import { test } from 'node:test';
 import { expectMarks } from '@muster/base/testing';
 import { StateMachine } from '@muster/kv';
 import { MemoryEngine } from '@muster/kv/testing';
-import { EMPTY_CONF_STATE, type Entry } from '@muster/raft';
+import { EMPTY_CONF_STATE, type LogEntry } from '@muster/raft';
 import type { WalContents } from '../host/ports.ts';
 import { encodeRaftMeta, RAFT_META_KEY } from './raft-meta.ts';
 import { openRaftState } from './recovery.ts';
 
 const confState = { ...EMPTY_CONF_STATE, voters: [1n, 2n, 3n] };
-const entry = (index: number, term: number): Entry => ({
+const entry = (index: number, term: number): LogEntry => ({
   index,
   term,
   type: 'normal',

@@ -2,8 +2,8 @@ import { assert, mark, runSteps } from '@muster/base';
 import { decodeCommand, type Engine, type EngineReader, StateMachine } from '@muster/kv';
 import {
   decodeConfChange,
-  type Entry,
   type HardState,
+  type LogEntry,
   MemoryLog,
   NONE,
   nextConfState,
@@ -127,7 +127,7 @@ export function replayLog(data: Pick<MemberOptions, 'engine' | 'walContents'>, m
 }
 
 /** Returns all entries after `index`. */
-export function entriesAfter(log: MemoryLog, index: number): readonly Entry[] {
+export function entriesAfter(log: MemoryLog, index: number): readonly LogEntry[] {
   return log.lastIndex > index ? log.entries(index + 1, log.lastIndex + 1, Number.POSITIVE_INFINITY) : [];
 }
 
@@ -136,7 +136,7 @@ export function applyAll(
   engine: Engine,
   machine: StateMachine,
   meta: SnapshotMeta,
-  entries: readonly Entry[],
+  entries: readonly LogEntry[],
 ): SnapshotMeta {
   let { index, term, confState } = meta;
   for (const entry of entries) {

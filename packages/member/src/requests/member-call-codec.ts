@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter, utf8, utf8Text, utf8TextOrUndefined } from '@muster/base';
 import { ERRORS, type ErrorCode, KvError } from '@muster/contract';
-import type { HashKvResult, Origin } from '@muster/kv';
+import type { HashKvResult, Principal } from '@muster/kv';
 
 /**
  * A request from member to member that bypasses the log. Only the leader answers `keepAlive`, `renewals`,
@@ -22,7 +22,7 @@ export type MemberCall =
   | { readonly type: 'gateway'; readonly question: Uint8Array };
 
 /** With `origin`, the leader checks the client's permission again, because the member that calls may lag. */
-export type LeaseCall = { readonly id: bigint; readonly origin?: Exclude<Origin, 'internal'> } & (
+export type LeaseCall = { readonly id: bigint; readonly origin?: Exclude<Principal, 'internal'> } & (
   | { readonly type: 'keepAlive' }
   | { readonly type: 'timeToLive' }
 );

@@ -1,6 +1,6 @@
 import { mark } from '@muster/base';
 import { type ErrorCode, KvError } from '@muster/contract';
-import { type Command, encodeCommand, type Origin } from '@muster/kv';
+import { type Command, encodeCommand, type Principal } from '@muster/kv';
 import type { ConfChangeResult, ConfChangeStep, ProposalRefusal } from '@muster/raft';
 import type { MemberState } from '../state/member-state.ts';
 import { HeavyWrites } from './heavy-writes.ts';
@@ -11,7 +11,7 @@ type Done = (error: KvError | undefined) => void;
 type Leadership = { beforeChange(step: ConfChangeStep): void };
 /** `origin` says in whose name the command runs; the default is the member's own. For `keptBytes`, see `quotaAllows`. */
 type WriteOptions = Partial<
-  Pick<PendingWrite, 'client' | 'wantsLate' | 'onlyInTerm'> & { origin: Origin; keptBytes: number }
+  Pick<PendingWrite, 'client' | 'wantsLate' | 'onlyInTerm'> & { origin: Principal; keptBytes: number }
 >;
 
 /**

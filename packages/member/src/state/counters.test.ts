@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
-import { Counters } from './counters.ts';
+import { MemberCounters } from './counters.ts';
 
 function make() {
   const clock = new ManualClock();
   const observed: [string, number][] = [];
   const lines: object[] = [];
-  const counters = new Counters({
+  const counters = new MemberCounters({
     clock,
     log: (_level, _text, fields) => void lines.push(fields ?? {}),
     slowApplyMs: 100,

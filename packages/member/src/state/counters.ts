@@ -7,7 +7,7 @@ const LATE_INTERVALS = 2;
 type Options = Pick<MemberOptions, 'clock' | 'log' | 'slowApplyMs' | 'heartbeatMs' | 'observe'>;
 
 /** Counts and times a member's work since it started, for the metrics. */
-export class Counters {
+export class MemberCounters {
   leaderChanges = 0;
   proposalsFailed = 0;
   proposalsCommitted = 0;

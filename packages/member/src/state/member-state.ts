@@ -13,7 +13,7 @@ import {
 } from '@muster/raft';
 import type { MemberLimits } from '../host/limits.ts';
 import type { MemberOptions } from '../host/options.ts';
-import { Counters } from './counters.ts';
+import { MemberCounters } from './counters.ts';
 
 /** See `RaftConfig.firstTermStep`. It is small beside `COPY_TERM_STEP`, because crossing a multiple of that costs an epoch. */
 const FIRST_TERM_STEP_MAX = 1000;
@@ -46,7 +46,7 @@ export abstract class MemberState {
   readonly hub: WatchHub;
   /** Those who wait for the end of a login and have no watch of their own, such as the subscribers of a shared one. */
   readonly loginListeners = new Map<(reason: KvError) => void, Identity>();
-  readonly counters: Counters;
+  readonly counters: MemberCounters;
 
   /** The main loop writes these two. */
   phase: 'new' | 'running' | 'stopping' | 'stopped' = 'new';
@@ -94,7 +94,7 @@ export abstract class MemberState {
       snapshotMeta: () => this.meta,
     });
     this.hub = openHub(this);
-    this.counters = new Counters(options);
+    this.counters = new MemberCounters(options);
   }
 
   /** Does all the work that has been queued since the last iteration. */

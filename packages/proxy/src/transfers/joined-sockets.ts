@@ -2,11 +2,11 @@
 import type { Socket } from 'node:net';
 import { resetSocket } from '@muster/calls/finish';
 import { type Activity, Conversation, isOwed, isQuiet, PAUSE_MS, refusesRequest } from './tcp-drain.ts';
-import type { DrainingInstance, Transfer, Transfers } from './transfers.ts';
+import type { DrainNotice, Transfer, Transfers } from './transfers.ts';
 
 /** Either direction may end while the other direction goes on. */
 export class JoinedSockets implements Transfer {
-  drainingInstance: DrainingInstance | undefined;
+  drainingInstance: DrainNotice | undefined;
   readonly #client: Socket;
   readonly #instance: Socket;
   readonly #conversation = new Conversation(performance.now());

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import type { DrainListener } from '@muster/calls';
 import { resetSocket } from '@muster/calls/finish';
 
-export type DrainingInstance = Parameters<DrainListener>[0];
+export type DrainNotice = Parameters<DrainListener>[0];
 
 /** A request, a connection of HTTP, or two joined sockets. */
 export type Transfer = {
@@ -12,7 +12,7 @@ export type Transfer = {
   /** Whether it is ending in order. A stop waits for that too, but may cut it without a loss. */
   readonly isShuttingDown?: boolean | undefined;
   /** Its instance, once that drains. */
-  readonly drainingInstance?: DrainingInstance | undefined;
+  readonly drainingInstance?: DrainNotice | undefined;
   /** Ends it at a moment at which nothing is lost, if it would not end by itself. */
   drain?(): void;
   /** Ends it at once, with an error for its peers. */

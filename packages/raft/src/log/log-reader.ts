@@ -1,4 +1,4 @@
-import type { Entry } from '../protocol/messages.ts';
+import type { LogEntry } from '../protocol/messages.ts';
 
 /**
  * The durable part of the log, read synchronously. It covers (compactedIndex, lastIndex]; the term at compactedIndex
@@ -12,5 +12,5 @@ export interface LogReader {
   /** `undefined` when the index is outside [compactedIndex, lastIndex]. */
   term(index: number): number | undefined;
   /** Entries in [low, high), at least one, cut so that the sum of their `entryBytes` stays within `maxBytes`. */
-  entries(low: number, high: number, maxBytes: number): readonly Entry[];
+  entries(low: number, high: number, maxBytes: number): readonly LogEntry[];
 }

@@ -1,5 +1,5 @@
 import { assert, binarySearch, mark } from '@muster/base';
-import { type Entry, entryBytes, type SnapshotMeta } from '../protocol/messages.ts';
+import { entryBytes, type LogEntry, type SnapshotMeta } from '../protocol/messages.ts';
 import type { LogReader } from './log-reader.ts';
 import { Unstable } from './unstable.ts';
 
@@ -89,14 +89,14 @@ export class RaftLog {
   }
 
   /** Entries from `low` on, at least one, up to `maxBytes`; it may stop where the unstable tail begins. */
-  entries(low: number, maxBytes: number, high = this.lastIndex + 1): readonly Entry[] {
+  entries(low: number, maxBytes: number, high = this.lastIndex + 1): readonly LogEntry[] {
     const { offset } = this.#unstable;
     if (low >= offset) return this.#unstable.entries(low, high, maxBytes);
     return this.#reader.entries(low, Math.min(high, offset), maxBytes);
   }
 
   /** Appends a new entry on the leader. */
-  push(term: number, type: Entry['type'], data: Uint8Array): void {
+  push(term: number, type: LogEntry['type'], data: Uint8Array): void {
     this.#unstable.push({ term, index: this.#unstable.lastIndex + 1, type, data });
   }
 
@@ -104,16 +104,16 @@ export class RaftLog {
    * Appends entries after an index at which the logs match. Entries that are already present stay, because a delayed
    * message must not cut off newer ones (Raft section 5.3: only a conflict truncates).
    */
-  accept(entries: readonly Entry[]): void {
+  accept(entries: readonly LogEntry[]): void {
     let skip = 0;
     while (skip < entries.length) {
-      const entry = entries[skip] as Entry;
+      const entry = entries[skip] as LogEntry;
       if (!this.matches(entry.index, entry.term)) break;
       skip++;
     }
     if (skip > 0) mark('raft: entries-that-are-there-are-left-alone');
     if (skip === entries.length) return;
-    const { index } = entries[skip] as Entry;
+    const { index } = entries[skip] as LogEntry;
     assert(
       index > this.#committed,
       () => `entry ${index} conflicts below the commit index ${this.#committed}`,
@@ -167,7 +167,7 @@ export class RaftLog {
   }
 
   handOut(number: number): {
-    readonly entries: readonly Entry[];
+    readonly entries: readonly LogEntry[];
     readonly snapshot: SnapshotMeta | undefined;
   } {
     return this.#unstable.handOut(number);
@@ -196,7 +196,7 @@ export class RaftLog {
   }
 
   /** The next committed and durable entries, bounded together with those that are still being applied. */
-  handOutCommitted(): { readonly entries: readonly Entry[]; readonly bytes: number } {
+  handOutCommitted(): { readonly entries: readonly LogEntry[]; readonly bytes: number } {
     if (!this.hasCommittedToHandOut) return { entries: [], bytes: 0 };
     const high = Math.min(this.#committed, this.stableIndex) + 1;
     const entries = this.#reader.entries(

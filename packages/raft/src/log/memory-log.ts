@@ -1,5 +1,5 @@
 import { assert } from '@muster/base';
-import { type Entry, entryBytes, limitSize } from '../protocol/messages.ts';
+import { entryBytes, type LogEntry, limitSize } from '../protocol/messages.ts';
 import type { LogReader } from './log-reader.ts';
 
 /** Freed slots in front of the array are given back once there are this many, and more than live ones. */
@@ -11,7 +11,7 @@ const TRIM_AT = 1024;
  */
 export class MemoryLog implements LogReader {
   /** The entry of index i stands at `#head + i - #compactedIndex - 1`. */
-  #slots: (Entry | undefined)[] = [];
+  #slots: (LogEntry | undefined)[] = [];
   #head = 0;
   #compactedIndex: number;
   #compactedTerm: number;
@@ -42,17 +42,17 @@ export class MemoryLog implements LogReader {
     return this.#slots[this.#head + index - this.#compactedIndex - 1]?.term;
   }
 
-  entries(low: number, high: number, maxBytes: number): readonly Entry[] {
+  entries(low: number, high: number, maxBytes: number): readonly LogEntry[] {
     assert(
       low > this.#compactedIndex && low < high && high <= this.lastIndex + 1,
       () => `entries [${low}, ${high}) asked of a log (${this.#compactedIndex}, ${this.lastIndex}]`,
     );
     const from = this.#head + low - this.#compactedIndex - 1;
-    return limitSize(this.#slots as Entry[], from, from + high - low, maxBytes);
+    return limitSize(this.#slots as LogEntry[], from, from + high - low, maxBytes);
   }
 
   /** Adds contiguous entries. What the log has from the first one's index on is replaced. */
-  append(entries: readonly Entry[]): void {
+  append(entries: readonly LogEntry[]): void {
     const first = entries[0];
     if (first === undefined) return;
     assert(
@@ -75,7 +75,7 @@ export class MemoryLog implements LogReader {
     const term = this.term(index);
     assert(term !== undefined, () => `compact to ${index} of a log that ends at ${this.lastIndex}`);
     while (this.#compactedIndex < index) {
-      this.#byteSize -= entryBytes(this.#slots[this.#head] as Entry);
+      this.#byteSize -= entryBytes(this.#slots[this.#head] as LogEntry);
       this.#slots[this.#head++] = undefined;
       this.#compactedIndex++;
     }
@@ -97,7 +97,7 @@ export class MemoryLog implements LogReader {
 
   #truncateFrom(index: number): void {
     for (let last = this.lastIndex; last >= index; last--) {
-      this.#byteSize -= entryBytes(this.#slots.pop() as Entry);
+      this.#byteSize -= entryBytes(this.#slots.pop() as LogEntry);
     }
   }
 }

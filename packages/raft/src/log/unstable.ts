@@ -1,5 +1,5 @@
 import { assert, mark } from '@muster/base';
-import { type Entry, limitSize, type SnapshotMeta } from '../protocol/messages.ts';
+import { type LogEntry, limitSize, type SnapshotMeta } from '../protocol/messages.ts';
 
 const TRIM_AT = 1024;
 
@@ -12,7 +12,7 @@ type HandedOut = { readonly number: number; last: number; readonly snapshotIndex
  * entries never marks their replacements as durable, even if a later write puts identical entries back.
  */
 export class Unstable {
-  #entries: Entry[] = [];
+  #entries: LogEntry[] = [];
   #head = 0;
   #offset: number;
   #handedTo: number;
@@ -49,7 +49,7 @@ export class Unstable {
   }
 
   /** Entries from `low` on, at least one, up to `maxBytes` and below `high`. */
-  entries(low: number, high: number, maxBytes: number): readonly Entry[] {
+  entries(low: number, high: number, maxBytes: number): readonly LogEntry[] {
     const from = this.#head + low - this.#offset;
     const end = Math.min(this.#entries.length, this.#head + high - this.#offset);
     assert(
@@ -60,14 +60,14 @@ export class Unstable {
   }
 
   /** Adds one entry at `lastIndex + 1`. */
-  push(entry: Entry): void {
+  push(entry: LogEntry): void {
     assert(entry.index === this.lastIndex + 1, () => `push of ${entry.index} after ${this.lastIndex}`);
     this.#entries.push(entry);
   }
 
   /** Truncates the log at the index of `entries[from]`, then appends that entry and those after it. */
-  replace(entries: readonly Entry[], from: number): void {
-    const first = (entries[from] as Entry).index;
+  replace(entries: readonly LogEntry[], from: number): void {
+    const first = (entries[from] as LogEntry).index;
     assert(first <= this.lastIndex + 1, () => `append at ${first} leaves a gap after ${this.lastIndex}`);
     if (first < this.#offset) {
       mark('raft: durable-entries-replaced');
@@ -78,7 +78,7 @@ export class Unstable {
       this.#entries.length = this.#head + first - this.#offset;
     }
     this.#forgetFrom(first);
-    for (let i = from; i < entries.length; i++) this.#entries.push(entries[i] as Entry);
+    for (let i = from; i < entries.length; i++) this.#entries.push(entries[i] as LogEntry);
   }
 
   /** Starts over after a snapshot, which is to be installed by the next Ready. */
@@ -94,7 +94,7 @@ export class Unstable {
 
   /** Returns what Ready `number` has to make durable. */
   handOut(number: number): {
-    readonly entries: readonly Entry[];
+    readonly entries: readonly LogEntry[];
     readonly snapshot: SnapshotMeta | undefined;
   } {
     const first = this.#handedTo + 1;

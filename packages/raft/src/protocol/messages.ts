@@ -7,7 +7,7 @@ export const NONE: NodeId = 0n;
  * One log entry. Indexes start at 1. `normal` carries an opaque proposal (empty: the leader's first entry of its
  * term), `config` a membership change.
  */
-export type Entry = {
+export type LogEntry = {
   readonly term: number;
   readonly index: number;
   readonly type: 'normal' | 'config';
@@ -40,7 +40,7 @@ export type Message =
       readonly type: 'append';
       readonly prevIndex: number;
       readonly prevTerm: number;
-      readonly entries: readonly Entry[];
+      readonly entries: readonly LogEntry[];
       readonly commit: number;
     })
   /** Accepted up to `index`, or rejected at `index` with a hint where the logs may agree. */
@@ -72,7 +72,7 @@ export type Message =
   | (Base & {
       readonly type: 'propose';
       readonly context: number;
-      readonly entries: readonly { readonly type: Entry['type']; readonly data: Uint8Array }[];
+      readonly entries: readonly { readonly type: LogEntry['type']; readonly data: Uint8Array }[];
     })
   /** The `propose` message with this `context` was refused: it added nothing to the log. */
   | (Base & { readonly type: 'proposeRefused'; readonly context: number; readonly reason: ProposalRefusal })
@@ -94,11 +94,16 @@ export function entryBytes(entry: { readonly data: Uint8Array }): number {
 }
 
 /** Returns the entries in [from, end) that fit into `maxBytes`, but at least one. */
-export function limitSize(entries: readonly Entry[], from: number, end: number, maxBytes: number): Entry[] {
-  let bytes = entryBytes(entries[from] as Entry);
+export function limitSize(
+  entries: readonly LogEntry[],
+  from: number,
+  end: number,
+  maxBytes: number,
+): LogEntry[] {
+  let bytes = entryBytes(entries[from] as LogEntry);
   let to = from + 1;
   while (to < end) {
-    bytes += entryBytes(entries[to] as Entry);
+    bytes += entryBytes(entries[to] as LogEntry);
     if (bytes > maxBytes) break;
     to++;
   }

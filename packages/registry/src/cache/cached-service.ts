@@ -2,12 +2,12 @@
 
 import { type Timer, waitAtMost } from '@muster/base';
 import { formatEpoch, isRefusal, KvError } from '@muster/contract';
-import type { CallOptions, WatchHandle } from '@muster/kv';
+import type { EtcdCallOptions, WatchHandle } from '@muster/kv';
 import { serviceSpan } from '@muster/services';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { Snapshot } from '../catalog/snapshot.ts';
 import type { RegistryContext } from '../store/context.ts';
-import type { Login } from '../store/login.ts';
+import type { StoreLogin } from '../store/login.ts';
 import type { Overlay, OverlayProvider, Sources } from './overlay.ts';
 import { RoutedSnapshots } from './routed-snapshots.ts';
 
@@ -29,7 +29,7 @@ export type KnownService = {
 /** Gets the state with which `ServiceCache.read` would now resolve, or the error with which it would reject. It must not throw. */
 export type ServiceListener = (state: KnownService | KvError) => void;
 
-export type Reader = {
+export type CacheReader = {
   /** The client's address, against which a wrong password counts. */
   readonly source?: string | undefined;
   /** Whether the reader accepts the state that subscribers have, which lags by up to a second while a large service keeps changing. */
@@ -38,7 +38,7 @@ export type Reader = {
 
 type Reading = Awaited<ReturnType<Catalog['read']>> & {
   readonly isCurrent: boolean;
-  readonly call: CallOptions;
+  readonly call: EtcdCallOptions;
 };
 
 /** A reader waits this long for a linearizable read, and as long again for a serializable read. */
@@ -63,7 +63,7 @@ export class CachedService {
   usedAtMs = 0;
   readonly #context: RegistryContext;
   readonly #catalog: Catalog;
-  readonly #login: Login;
+  readonly #login: StoreLogin;
   readonly #name: { readonly ns: string; readonly service: string };
   readonly #isCalled: boolean;
   readonly #routed: RoutedSnapshots;
@@ -94,7 +94,7 @@ export class CachedService {
   constructor(
     context: RegistryContext,
     { catalog, routing }: Sources,
-    login: Login,
+    login: StoreLogin,
     ns: string,
     service: string,
     isCalled: boolean,
@@ -123,7 +123,7 @@ export class CachedService {
   }
 
   /** See `ServiceCache.read`. */
-  read(maxAgeMs: number | undefined, reader: Reader): KnownService | Promise<KnownService> {
+  read(maxAgeMs: number | undefined, reader: CacheReader): KnownService | Promise<KnownService> {
     const { source } = reader;
     if (this.#known) return this.peek(maxAgeMs, reader) ?? this.#awaitRefresh(this.#catchUp(source));
     const ageMs = this.#context.clock.nowMs() - this.#checkedAtMs;
@@ -132,7 +132,7 @@ export class CachedService {
   }
 
   /** See `ServiceCache.peek`. */
-  peek(maxAgeMs: number | undefined, { source, mayLag }: Reader): KnownService | undefined {
+  peek(maxAgeMs: number | undefined, { source, mayLag }: CacheReader): KnownService | undefined {
     const known = this.#known;
     if (known === undefined) return undefined;
     const nowMs = this.#context.clock.nowMs();
@@ -147,7 +147,7 @@ export class CachedService {
   }
 
   /** See `ServiceCache.readLatest`. */
-  readLatest(reader: Reader): KnownService | Promise<KnownService> {
+  readLatest(reader: CacheReader): KnownService | Promise<KnownService> {
     if (!this.#known || this.#isInOutage) return this.read(undefined, reader);
     return this.#awaitRefresh(this.#refreshAnew(reader.source));
   }
@@ -267,7 +267,7 @@ export class CachedService {
     return this.#refreshing;
   }
 
-  async #ask(login: CallOptions): Promise<Reading> {
+  async #ask(login: EtcdCallOptions): Promise<Reading> {
     // A reader that gets an error soon has time to ask another server.
     const call = { ...login, waitForReady: false };
     const isAwaited = this.#known?.isCurrent !== false;
@@ -350,7 +350,7 @@ export class CachedService {
     if (snapshot !== this.#known.snapshot) this.#known = { ...this.#known, snapshot };
   }
 
-  #startWatch(call: CallOptions): void {
+  #startWatch(call: EtcdCallOptions): void {
     if (this.#watch || this.#isClosed) return;
     const request = { ...serviceSpan(this.#name.ns, this.#name.service), startRevision: this.#revision + 1 };
     this.#watch = this.#context.api.watch(

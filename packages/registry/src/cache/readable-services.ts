@@ -1,10 +1,10 @@
 /** Finds the services of a namespace that a user may read, if the user may not read the whole namespace. */
 import { binaryString, compareBytes, keyAfter, prefixEnd, waitAtMost } from '@muster/base';
 import { isRefusal, isServiceName, KvError, unless } from '@muster/contract';
-import type { CallOptions, EtcdApi, Permission } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions, Permission } from '@muster/kv';
 import { serviceSpan } from '@muster/services';
 import type { RegistryContext } from '../store/context.ts';
-import type { Login } from '../store/login.ts';
+import type { StoreLogin } from '../store/login.ts';
 
 /** The services to read for a list of a namespace. */
 export type Readable = {
@@ -21,7 +21,7 @@ type Span = { readonly key: Uint8Array; readonly rangeEnd: Uint8Array };
 type ReadableOptions = {
   readonly ns: string;
   readonly user: string;
-  readonly login: Login;
+  readonly login: StoreLogin;
   /** Reads the whole namespace as the user. */
   readonly readAll: () => Promise<unknown>;
 };
@@ -79,7 +79,7 @@ export class ReadableServices {
   async #refresh(source: string | undefined): Promise<void> {
     const { login, readAll } = this.#options;
     try {
-      const list = (call: CallOptions) => this.#list({ ...call, timeoutMs: TIMEOUT_MS });
+      const list = (call: EtcdCallOptions) => this.#list({ ...call, timeoutMs: TIMEOUT_MS });
       const isWhole = await unless('PERMISSION_DENIED', readAll());
       this.#state = isWhole ? WHOLE_NAMESPACE : await login.call(list, source);
       this.#isAway = false;
@@ -92,7 +92,7 @@ export class ReadableServices {
     this.#refreshing = undefined;
   }
 
-  async #list(call: CallOptions): Promise<Readable> {
+  async #list(call: EtcdCallOptions): Promise<Readable> {
     const { api } = this.#context;
     const { ns, user } = this.#options;
     const { header, roles } = await api.userGet({ name: user }, call);
@@ -122,7 +122,7 @@ function intersect({ type, key, rangeEnd }: Permission, whole: Span): Span[] {
 }
 
 /** Adds the services in a span to `names`, by reading one key of each service. Returns the revision of the last read, or 0. */
-async function findNames(api: EtcdApi, ns: string, span: Span, names: Set<string>, call: CallOptions) {
+async function findNames(api: EtcdApi, ns: string, span: Span, names: Set<string>, call: EtcdCallOptions) {
   const start = serviceSpan(ns, '*').key.length;
   const first = { rangeEnd: span.rangeEnd, limit: 1, keysOnly: true, uncounted: true, serializable: true };
   let from = span.key;

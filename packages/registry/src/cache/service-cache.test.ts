@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng, runSteps, utf8 } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { CallOptions, EtcdApi } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions } from '@muster/kv';
 import { instanceKey, servicesPrefix } from '@muster/services';
 import { codeOf, login, permissionOf, withUsers } from '../../../member/test/auth-harness.ts';
 import { SimCluster, type SimMember } from '../../../member/test/sim-cluster.ts';
 import { remote } from '../../test/remote.ts';
 import { Catalog } from '../catalog/catalog.ts';
 import type { Snapshot } from '../catalog/snapshot.ts';
-import { Session } from '../election/session.ts';
+import { ServerSession } from '../election/session.ts';
 import { RoutingTable } from '../routing/routing-table.ts';
 import type { Credentials } from '../store/login.ts';
 import type { KnownService } from './cached-service.ts';
@@ -24,10 +24,10 @@ async function setup(chooseApi = (m: SimMember, _: SimCluster): EtcdApi => m.api
   const api = chooseApi(member, cluster);
   const context = { api, clock: cluster.clock, prng: new Prng(1), log: { debug() {}, info() {}, warn() {} } };
   const catalog = new Catalog(context);
-  const routing = new RoutingTable(new Session(context, undefined), false);
+  const routing = new RoutingTable(new ServerSession(context, undefined), false);
   const cache = new ServiceCache(context, { catalog, routing }, { servicesMax });
   const toKey = (service: string, id: string) => instanceKey({ ns: 'default', service, id });
-  const internal: CallOptions = { internal: true };
+  const internal: EtcdCallOptions = { internal: true };
   const put = (service: string, id: string, to = member.api) =>
     cluster.wait(to.put({ key: toKey(service, id), value: utf8('{"url":"http://a"}') }, internal));
   const remove = (service: string, id: string) =>

@@ -1,12 +1,17 @@
 import { setRecent } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { RegistryContext } from '../store/context.ts';
-import { type Credentials, identifyLogin, Login } from '../store/login.ts';
-import { CachedService, type KnownService, type Reader, type ServiceListener } from './cached-service.ts';
+import { type Credentials, identifyLogin, StoreLogin } from '../store/login.ts';
+import {
+  CachedService,
+  type CacheReader,
+  type KnownService,
+  type ServiceListener,
+} from './cached-service.ts';
 import type { OverlayProvider, Sources } from './overlay.ts';
 import { type Readable, ReadableServices, WHOLE_NAMESPACE } from './readable-services.ts';
 
-export type ServiceQuery = Reader & {
+export type ServiceQuery = CacheReader & {
   /** Neither the namespace nor `service` may contain a slash. */
   readonly ns: string;
   /** `*` stands for all services. */
@@ -17,7 +22,7 @@ export type ServiceQuery = Reader & {
   readonly calls?: false | undefined;
 };
 
-export type Subscription = {
+export type CacheSubscription = {
   /** The state that the listener was last given, or that was known at the start. It is `undefined` until a state is known. */
   readonly state: KnownService | KvError | undefined;
   /** The listener has been told of every change up to this revision. The revision also rises while the service is unchanged. */
@@ -49,7 +54,7 @@ export class ServiceCache {
   readonly #servicesMax: number;
   readonly #findUser: CacheOptions['findUser'];
   readonly #services = new Map<string, CachedService>();
-  readonly #logins = new Map<string, Login>();
+  readonly #logins = new Map<string, StoreLogin>();
   /** The services that a user may read, by namespace and login. Only users who have been refused the whole namespace have an entry. */
   readonly #readable = new Map<string, ReadableServices>();
   #sweptAtMs = 0;
@@ -130,7 +135,7 @@ export class ServiceCache {
    * Calls `listener` whenever the query has another snapshot or another error, but never from inside this call.
    * Throws TOO_MANY_REQUESTS if too many different services have subscribers.
    */
-  subscribe(query: ServiceQuery, listener: ServiceListener): Subscription {
+  subscribe(query: ServiceQuery, listener: ServiceListener): CacheSubscription {
     const service = this.#findService(query);
     if (service === undefined) throw full();
     const own: ServiceListener = (state) => listener(state);
@@ -188,9 +193,9 @@ export class ServiceCache {
     return service;
   }
 
-  #findLogin(credentials: Credentials | undefined): Login {
+  #findLogin(credentials: Credentials | undefined): StoreLogin {
     const id = identifyLogin(credentials);
-    const login = this.#logins.get(id) ?? new Login(this.#context, credentials);
+    const login = this.#logins.get(id) ?? new StoreLogin(this.#context, credentials);
     setRecent(this.#logins, id, login, LOGINS_MAX);
     return login;
   }

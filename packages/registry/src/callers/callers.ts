@@ -2,7 +2,7 @@
 import { type ClientId, LIMITS, Limiter } from '@muster/admission';
 import { onAbort, type Steps, waitAtMost } from '@muster/base';
 import { KvError, listPatterns } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import type { StoreContext } from '@muster/store-access';
 import { checkAccess } from '../store/instances.ts';
 import { describeUnknown, identify, type PeerQueries, type QueryPeers } from '../store/peer-queries.ts';
@@ -12,7 +12,7 @@ import type { ObserverQuestion, ObserverReport, Observers } from './observers.ts
 import { mergeStillCalled } from './still-called.ts';
 
 /** The options that only a server can give to a `Registry`. */
-export type ServerOptions = {
+export type ServerOnlyOptions = {
   readonly queryPeers?: QueryPeers;
   /** Asks a stand-alone gateway's watches for progress. Otherwise they do not hear of revisions that change none of their keys. It never rejects. */
   readonly catchUp?: (question: ObserverQuestion) => Promise<void> | undefined;
@@ -41,12 +41,12 @@ export class Callers {
   readonly #table: Observers;
   readonly #observerQuery;
   readonly #callQuery;
-  readonly #options: ServerOptions;
+  readonly #options: ServerOnlyOptions;
   /** A waiting request counts against both limiters, so that neither one service nor one user can take all slots. */
   readonly #heldByService: Limiter;
   readonly #heldByAsker = new Limiter({ capacity: LIMITS.observerWaits.capacity });
 
-  constructor(context: StoreContext, table: Observers, peerQueries: PeerQueries, options: ServerOptions) {
+  constructor(context: StoreContext, table: Observers, peerQueries: PeerQueries, options: ServerOnlyOptions) {
     this.#context = context;
     this.#table = table;
     this.#options = options;
@@ -62,7 +62,7 @@ export class Callers {
   }
 
   /** See `Registry.listObservers`. */
-  async listObservers(query: ObserversQuery, call: CallOptions) {
+  async listObservers(query: ObserversQuery, call: EtcdCallOptions) {
     const { ns, service, wait, isLocal = false } = query;
     let access = await ReadAccess.check(this.#context, { ns, service }, call);
     const { header } = access;
@@ -88,7 +88,7 @@ export class Callers {
   }
 
   /** See `Registry.listCalls`. */
-  async listCalls({ ns, services }: CallsQuestion, call: CallOptions) {
+  async listCalls({ ns, services }: CallsQuestion, call: EtcdCallOptions) {
     const context = this.#context;
     await context.refuseScopedToken(call);
     const [first = '*', ...rest] = new Set(services);
@@ -123,7 +123,7 @@ export class Callers {
   async #hold(
     question: ObserverQuestion,
     wait: NonNullable<ObserversQuery['wait']>,
-    call: CallOptions,
+    call: EtcdCallOptions,
   ): Promise<void> {
     const { clock } = this.#context;
     const clientId = identify(call);

@@ -1,10 +1,10 @@
 /** Stand-alone gateways find each other, and are found by the members, through keys in the store. */
 import { onAbort, orElse, sleep, toSpan, utf8, utf8Text, waitAtMost } from '@muster/base';
 import { isRefusal, listPatterns } from '@muster/contract';
-import type { CallOptions, EtcdApi, KeyValue, WatchHandle } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions, KeyValue, WatchHandle } from '@muster/kv';
 import { GATEWAYS_ELECTION, GATEWAYS_SPAN, REGISTRY_PREFIX, serviceOfPrefix } from '@muster/services';
 import { campaign } from '../election/election.ts';
-import { Session } from '../election/session.ts';
+import { ServerSession } from '../election/session.ts';
 import type { RegistryContext } from '../store/context.ts';
 import type { QueryPeers, ServerAnswer } from '../store/peer-queries.ts';
 import type { ObserverQuestion } from './observers.ts';
@@ -31,7 +31,7 @@ type GatewayOptions = {
 
 /** The gateways of a cluster, as a gateway or a member sees them. The context's API has the server's own permissions. */
 export class Gateways {
-  readonly #session: Session;
+  readonly #session: ServerSession;
   readonly #options: GatewayOptions;
   readonly #closed = new AbortController();
   /** The watches of services, by `<ns>/<pattern>`. */
@@ -45,7 +45,7 @@ export class Gateways {
   #isEtcd = false;
 
   constructor(context: RegistryContext, options: GatewayOptions) {
-    this.#session = new Session(context, undefined, REMEDY);
+    this.#session = new ServerSession(context, undefined, REMEDY);
     this.#options = options;
   }
 
@@ -113,13 +113,13 @@ export class Gateways {
       if (!service) return api.watch(request, sink, call);
       void this.#enter();
       // If the gateway could not write its key, the members cannot query it, and must count its watches as callers.
-      const options: CallOptions = { ...call, ...(this.#state !== 'refused' && { calls: false }) };
+      const options: EtcdCallOptions = { ...call, ...(this.#state !== 'refused' && { calls: false }) };
       return this.#track(`${service.ns}/${service.name}`, api.watch(request, sink, options));
     };
     return { range, watch };
   }
 
-  /** See `ServerOptions.catchUp`. `also` is a further watch that the callers depend on. */
+  /** See `ServerOnlyOptions.catchUp`. `also` is a further watch that the callers depend on. */
   readonly catchUp = (
     { ns, service, revision }: ObserverQuestion,
     also?: WatchHandle,

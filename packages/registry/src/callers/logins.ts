@@ -10,7 +10,7 @@ import {
   ROOT,
   toClientUser,
 } from '@muster/contract';
-import { type CallOptions, type EtcdApi, GrantedPermissions } from '@muster/kv';
+import { type EtcdApi, type EtcdCallOptions, GrantedPermissions } from '@muster/kv';
 import type { Credentials } from '../store/login.ts';
 
 const TIMEOUT_MS = 3000;
@@ -22,10 +22,10 @@ export type Users = {
   readonly api: EtcdApi;
   readonly accounts: {
     readonly access: AccessDocument | 'off' | undefined;
-    refresh(call: CallOptions): Promise<unknown>;
+    refresh(call: EtcdCallOptions): Promise<unknown>;
   };
   /** Names the user of a call, and rejects if it cannot tell. */
-  identify(call: CallOptions): Promise<{ readonly user?: string }>;
+  identify(call: EtcdCallOptions): Promise<{ readonly user?: string }>;
 };
 
 /** What a login is, and what it may change. */
@@ -139,7 +139,7 @@ export class CallerLogin {
 }
 
 /** `name` is empty if a gateway cannot name the user. It still recognises a viewer or an operator, who may read their own role. */
-async function hasOnlyLimitedRoles(api: EtcdApi, name: string, call: CallOptions): Promise<boolean> {
+async function hasOnlyLimitedRoles(api: EtcdApi, name: string, call: EtcdCallOptions): Promise<boolean> {
   if (name) return (await api.userGet({ name }, call)).roles.every(isLimitedRole);
   const reads = await Promise.allSettled(['viewer', 'operator'].map((role) => api.roleGet({ role }, call)));
   return reads.some(({ status }) => status === 'fulfilled');

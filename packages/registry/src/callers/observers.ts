@@ -45,7 +45,7 @@ const STEP_ENTRIES = 512;
 const VERDICT_MS = 200;
 
 /** Tells whether a subscription's client may read the service. */
-export type Permission = {
+export type SubscriptionPermission = {
   /** Whether the store has let the subscription begin, so that the client may have a view of the service. */
   readonly mayHaveView: boolean;
   /** Asks the store whether the permission is denied. It resolves with false if the store gives no verdict, and never rejects. */
@@ -90,7 +90,7 @@ type TrackedObserver = {
   /** Returns the revision up to which the client has seen everything. HTTP streams do not report one. */
   seen: (() => number) | undefined;
   lostAtMs: number | undefined;
-  permission: Permission | undefined;
+  permission: SubscriptionPermission | undefined;
   /** The check of the permission, while it is under way. */
   verdict: Promise<void> | undefined;
   /** The store's latest verdict. It no longer matters once the subscription has begun. */
@@ -216,7 +216,7 @@ export class Observers {
     followed: Followed,
     client: ObserverClient,
     seen?: () => number,
-    permission?: Permission,
+    permission?: SubscriptionPermission,
   ): (isLost: boolean) => void {
     const { ns, name } = followed;
     const login = this.findLogin(followed);
@@ -367,7 +367,7 @@ export class Observers {
   }
 
   /** Asks the store for a verdict. The refusal of the subscription itself cannot be awaited, because its client can delay that by not reading. */
-  async #checkPermission(entry: TrackedObserver, permission: Permission): Promise<void> {
+  async #checkPermission(entry: TrackedObserver, permission: SubscriptionPermission): Promise<void> {
     entry.isDenied = await permission.isDenied();
     entry.verdict = undefined;
   }

@@ -12,7 +12,7 @@ import { instanceOfKey } from '@muster/services';
 import { OUTSIDERS, PROGRAM, type Reporter, type TrafficTable } from '../traffic/traffic-table.ts';
 import { listCallers, toCaller } from './calls.ts';
 import type { CallerLogin } from './logins.ts';
-import type { ObserverClient, Observers, Permission } from './observers.ts';
+import type { ObserverClient, Observers, SubscriptionPermission } from './observers.ts';
 import { OwnInstances } from './own-instances.ts';
 import { StillCalledReports } from './still-called.ts';
 
@@ -22,7 +22,7 @@ const SERVICES_MAX = 16;
 const NAMED_MAX = 1024;
 
 /** A subscription. `delivered` is set once the store has let the client read. */
-type Feed = Permission & { readonly delivered?: number | undefined };
+type Feed = SubscriptionPermission & { readonly delivered?: number | undefined };
 
 type Calling = {
   readonly ns: string;

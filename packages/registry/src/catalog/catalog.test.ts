@@ -3,7 +3,7 @@ import { type TestContext, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Prng, runSteps, utf8 } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { CallOptions, RangeRequest } from '@muster/kv';
+import type { EtcdCallOptions, RangeRequest } from '@muster/kv';
 import { instanceKey, serviceSpan } from '@muster/services';
 import { StoppedClock } from '../../../../test/support/stopped-clock.ts';
 import { countParses } from '../../../gateway/test/parses.ts';
@@ -30,7 +30,7 @@ function setup(limits: Partial<CatalogLimits> = {}, delayMs?: number) {
     world.store.put({ key: instanceKey({ ns, service, id }), value: utf8('{"url":"http://counted"}') });
   const fill = (service: string, length: number, ns?: string) =>
     Promise.all(Array.from({ length }, (_, i) => put(service, `i${i}`, ns)));
-  const list = async (service: string, ns = 'default', call: CallOptions = {}) =>
+  const list = async (service: string, ns = 'default', call: EtcdCallOptions = {}) =>
     runSteps((await catalog.read({ ns, service }, call)).snapshot.instances({}));
   const ids = async (service: string) => decoded(await list(service)).map(({ id }) => id);
   const watches = () => world.store.hub.stats().watchers;

@@ -1,11 +1,11 @@
 import { assert } from '@muster/base';
 import { formatEpoch, isPrefixPattern, isRefusal, KvError } from '@muster/contract';
-import type { CallOptions, ResponseHeader } from '@muster/kv';
+import type { EtcdCallOptions, ResponseHeader } from '@muster/kv';
 import { SCAN_LIMITS, type ScanLimits } from '@muster/store-access';
 import type { RegistryContext } from '../store/context.ts';
 import { type CatalogQuery, checkAccess } from '../store/instances.ts';
 import type { Snapshot } from './snapshot.ts';
-import { View } from './view.ts';
+import { CatalogView } from './view.ts';
 
 export type CatalogLimits = ScanLimits & {
   /** The limit on the estimated memory of all instances that are kept, with their encoded answers. An instance takes about 1.7 kB. */
@@ -33,7 +33,7 @@ export class Catalog {
   readonly #context: RegistryContext;
   readonly #limits: CatalogLimits;
   /** The views by `<namespace>/<service>`. A namespace's view that has failed stays for a while, so that it is not loaded again at once. */
-  readonly #views = new Map<string, View>();
+  readonly #views = new Map<string, CatalogView>();
   #bytes = 0;
   #sweptAtMs = 0;
   #hasEpoch = false;
@@ -56,7 +56,7 @@ export class Catalog {
    */
   async read(
     query: CatalogQuery,
-    call: CallOptions,
+    call: EtcdCallOptions,
     context = this.#context,
   ): Promise<{ readonly header: ResponseHeader; readonly snapshot: Snapshot; readonly changedAt: number }> {
     const { ns, service, serializable = false } = query;
@@ -97,12 +97,12 @@ export class Catalog {
     for (const view of this.#views.values()) this.#drop(view);
   }
 
-  #find(ns: string, service: string): View | undefined {
+  #find(ns: string, service: string): CatalogView | undefined {
     const whole = this.#views.get(`${ns}/*`);
     return whole?.isLoaded ? whole : this.#views.get(`${ns}/${service}`);
   }
 
-  #ensureView(ns: string, service: string, epoch: string, opener: Opener): View {
+  #ensureView(ns: string, service: string, epoch: string, opener: Opener): CatalogView {
     const nowMs = this.#context.clock.nowMs();
     if (nowMs - this.#sweptAtMs >= IDLE_MS) this.#sweep(nowMs);
     let view = this.#find(ns, service);
@@ -113,11 +113,11 @@ export class Catalog {
     return view;
   }
 
-  #open(ns: string, service: string, epoch: string, { context, token }: Opener): View {
+  #open(ns: string, service: string, epoch: string, { context, token }: Opener): CatalogView {
     if (this.#views.size >= this.#limits.catalogViews)
       this.#drop(this.#findHighest(({ usedAtMs }) => -usedAtMs));
     let wasLoaded = false;
-    const onChange = (view: View, addedBytes: number): void => {
+    const onChange = (view: CatalogView, addedBytes: number): void => {
       this.#bytes += addedBytes;
       assert(this.#bytes >= 0, 'a view has given back more memory than it took');
       const hasFailed = view.failure !== undefined || !view.hasWatched;
@@ -128,7 +128,7 @@ export class Catalog {
       for (const other of this.#views.values())
         if (other !== view && other.options.ns === ns) this.#drop(other);
     };
-    const view = new View(context, { ns, service, epoch, token, limits: this.#limits, onChange });
+    const view = new CatalogView(context, { ns, service, epoch, token, limits: this.#limits, onChange });
     view.usedAtMs = this.#context.clock.nowMs();
     this.#views.set(`${ns}/${service}`, view);
     assert(this.#views.size <= this.#limits.catalogViews, 'the catalog has more views than its limit');
@@ -136,7 +136,7 @@ export class Catalog {
     return view;
   }
 
-  #drop(view: View): void {
+  #drop(view: CatalogView): void {
     const name = `${view.options.ns}/${view.options.service}`;
     if (this.#views.get(name) === view) this.#views.delete(name);
     view.close();
@@ -156,7 +156,7 @@ export class Catalog {
     const { catalogBytes } = this.#limits;
     while (this.#bytes > catalogBytes) {
       const nowMs = this.#context.clock.nowMs();
-      const isIdle = (view: View) => view.isLoaded && nowMs - view.usedAtMs >= IDLE_MS;
+      const isIdle = (view: CatalogView) => view.isLoaded && nowMs - view.usedAtMs >= IDLE_MS;
       const view = this.#findHighest((candidate) =>
         isIdle(candidate) ? Number.POSITIVE_INFINITY : candidate.bytes,
       );
@@ -177,13 +177,13 @@ export class Catalog {
   }
 
   /** Returns the view with the highest rank. */
-  #findHighest(rank: (view: View) => number): View {
+  #findHighest(rank: (view: CatalogView) => number): CatalogView {
     return [...this.#views.values()].reduce((a, b) => (rank(b) > rank(a) ? b : a));
   }
 }
 
 /** Whether a view that this reader had opened itself would have failed as well. */
-function sharesFailure({ options, failure }: View, service: string, call: CallOptions): boolean {
+function sharesFailure({ options, failure }: CatalogView, service: string, call: EtcdCallOptions): boolean {
   return options.service === service && (!isRefusal(failure) || options.token === call.token);
 }
 

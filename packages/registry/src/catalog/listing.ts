@@ -15,7 +15,7 @@ export type CatalogEntry<T> = {
 const CHUNK_BYTES = 64 * 1024;
 
 /** The answer to one query. It never changes, and is encoded once for all responses that send it. */
-export class Listing<T> {
+export class CatalogListing<T> {
   readonly entries: readonly CatalogEntry<T>[];
   /** Whether a limit has left out entries. */
   readonly more: boolean;

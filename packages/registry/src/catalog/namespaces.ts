@@ -1,6 +1,6 @@
 import { binaryString, compareBytes, keyAfter, prefixEnd, utf8 } from '@muster/base';
 import { isNamespace } from '@muster/contract';
-import type { CallOptions, EtcdApi } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions } from '@muster/kv';
 import { servicesPrefix } from '@muster/services';
 
 const ROOT = utf8('/muster/');
@@ -13,7 +13,7 @@ const SLASH = 0x2f;
 export async function findNamespaces(
   api: Pick<EtcdApi, 'range'>,
   { limit, serializable }: { readonly limit: number; readonly serializable: boolean },
-  call: CallOptions,
+  call: EtcdCallOptions,
 ): Promise<{ readonly names: readonly string[]; readonly more: boolean }> {
   const names: string[] = [];
   const first = { rangeEnd: prefixEnd(ROOT), limit: 1, keysOnly: true, uncounted: true };

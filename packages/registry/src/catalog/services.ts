@@ -43,7 +43,7 @@ const SLASH = 0x2f;
 const NOTHING = new Snapshot([]);
 
 /** The services of one namespace. A pattern costs in proportion to the services that it matches. */
-export class Services {
+export class NamespaceServices {
   /** An estimate of the memory that is used once all answers have been asked for. */
   bytes = 0;
   readonly #ns: string;

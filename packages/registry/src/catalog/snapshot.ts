@@ -18,7 +18,7 @@ import {
 } from '@muster/services';
 import { isSameOverride } from '../store/instances.ts';
 import type { AddressIndex } from './address-index.ts';
-import { type CatalogEntry, Listing } from './listing.ts';
+import { type CatalogEntry, CatalogListing } from './listing.ts';
 import { lowerBound } from './sorted-list.ts';
 
 export type KeptOverride = { readonly id: string; readonly override: InstanceOverride };
@@ -70,8 +70,8 @@ export class Snapshot {
   /** The addresses of the instances' host names. Only the cache's snapshot of a single service has this map. */
   readonly hosts?: ReadonlyMap<string, readonly string[]>;
   readonly #addresses: AddressIndex | undefined;
-  #summaries: Listing<ServiceSummary> | undefined;
-  readonly #answers = new Map<string, Listing<Instance> | Choices>();
+  #summaries: CatalogListing<ServiceSummary> | undefined;
+  readonly #answers = new Map<string, CatalogListing<Instance> | Choices>();
   #answerBytes = 0;
 
   constructor(services: readonly ServiceState[], addresses?: AddressIndex, gone: Snapshot['gone'] = []) {
@@ -81,19 +81,19 @@ export class Snapshot {
   }
 
   /** The summaries of the services that have instances, in the order of their names. */
-  get services(): Listing<ServiceSummary> {
-    return (this.#summaries ??= new Listing(
+  get services(): CatalogListing<ServiceSummary> {
+    return (this.#summaries ??= new CatalogListing(
       this.states.filter(({ instances }) => instances.length > 0).map(({ summary }) => summary),
     ));
   }
 
   /** Lists the first `limit` instances that pass the filter, ordered by service and id. */
-  instances(filter: InstanceFilter, limit = Number.POSITIVE_INFINITY): Steps<Listing<Instance>> {
+  instances(filter: InstanceFilter, limit = Number.POSITIVE_INFINITY): Steps<CatalogListing<Instance>> {
     return this.#list(`${limit} ${JSON.stringify(filter)}`, () => instanceMatcher(filter), limit);
   }
 
   /** Lists the first instances that have all words of the search, and then those among `inLanes`, which no snapshot holds. */
-  *search(search: string, inLanes: readonly Instance[]): Steps<Listing<Instance>> {
+  *search(search: string, inLanes: readonly Instance[]): Steps<CatalogListing<Instance>> {
     const matches = compileSearch(search);
     const own = yield* this.#list(`search ${search}`, () => matches, SEARCH_RESULTS_MAX);
     const others = own.more ? [] : inLanes.filter(matches);
@@ -104,17 +104,17 @@ export class Snapshot {
       const { modRevision } = value;
       return { value, bytes: JSON.stringify(value).length, checksum: 0, modRevision };
     });
-    return new Listing([...own.entries, ...entries], others.length > room);
+    return new CatalogListing([...own.entries, ...entries], others.length > room);
   }
 
   *#list(
     query: string,
     compile: () => (instance: Instance) => boolean,
     limit: number,
-  ): Steps<Listing<Instance>> {
-    if (this.#answers.has(query)) return this.#answers.get(query) as Listing<Instance>;
+  ): Steps<CatalogListing<Instance>> {
+    if (this.#answers.has(query)) return this.#answers.get(query) as CatalogListing<Instance>;
     const found = yield* this.#select(compile(), limit + 1);
-    const listing = new Listing(found.slice(0, limit), found.length > limit);
+    const listing = new CatalogListing(found.slice(0, limit), found.length > limit);
     return this.#keep(query, listing, listing.bytes);
   }
 
@@ -122,8 +122,8 @@ export class Snapshot {
    * Lists some of the instances at each address that `socketAddress` has returned. Only the snapshot of a namespace finds instances.
    * Unlike the other answers, this answer includes changes that came after the snapshot.
    */
-  at(addresses: ReadonlySet<string>): Listing<Instance> {
-    return new Listing(
+  at(addresses: ReadonlySet<string>): CatalogListing<Instance> {
+    return new CatalogListing(
       [...addresses].flatMap((address) => this.#addresses?.at(address, AT_ADDRESS_MAX) ?? []),
     );
   }
@@ -149,7 +149,7 @@ export class Snapshot {
   }
 
   /** Lists the operators' overrides, including the overrides of instances that are not registered. */
-  *overrides(): Steps<Listing<OverrideList['overrides'][number]>> {
+  *overrides(): Steps<CatalogListing<OverrideList['overrides'][number]>> {
     const found = [];
     for (const { summary, instances, overrides } of this.states) {
       for (const entry of overrides) {
@@ -163,7 +163,7 @@ export class Snapshot {
         yield ANSWER_BYTES;
       }
     }
-    return new Listing(found);
+    return new CatalogListing(found);
   }
 
   *#select(
@@ -187,7 +187,7 @@ export class Snapshot {
   }
 
   /** Keeps an answer if there is room. Returns the answer to use, which is another reader's answer if that reader finished first. */
-  #keep<T extends Listing<Instance> | Choices>(query: string, answer: T, entryBytes: number): T {
+  #keep<T extends CatalogListing<Instance> | Choices>(query: string, answer: T, entryBytes: number): T {
     if (this.#answers.has(query)) return this.#answers.get(query) as T;
     const bytes = ANSWER_BYTES + query.length + entryBytes;
     const room = ANSWERS_FACTOR * this.states.reduce((sum, service) => sum + service.bytes, 0);

@@ -3,13 +3,13 @@
 import { getScheduler } from '@muster/admission';
 import { type Steps, Waiters } from '@muster/base';
 import { formatEpoch, isRefusal, KvError } from '@muster/contract';
-import type { CallOptions, EtcdApi, WatchBatch } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions, WatchBatch } from '@muster/kv';
 import { serviceSpan } from '@muster/services';
-import { type Sample, type ScanLimits, scan, startingOver } from '@muster/store-access';
-import { Session } from '../election/session.ts';
-import { type Position, Reflector } from '../reflector/reflector.ts';
+import { type ScanLimits, type ScanTotals, scan, startingOver } from '@muster/store-access';
+import { ServerSession } from '../election/session.ts';
+import { Reflector, type StorePosition } from '../reflector/reflector.ts';
 import type { RegistryContext } from '../store/context.ts';
-import { Services } from './services.ts';
+import { NamespaceServices } from './services.ts';
 import type { Snapshot } from './snapshot.ts';
 
 /** Summarises a service's keys at a revision: their number, and the revision at which the newest key was written. */
@@ -20,7 +20,11 @@ type Fingerprint = {
 };
 
 /** A service as it was at `revision`. The service has not changed between `changedAt` and `revision`. */
-export type Reading = { readonly snapshot: Snapshot; readonly revision: number; readonly changedAt: number };
+type ServiceReading = {
+  readonly snapshot: Snapshot;
+  readonly revision: number;
+  readonly changedAt: number;
+};
 
 /** How a reader that waits for the view reads from the store, and until when it waits. */
 type Reader = { readonly api: EtcdApi; readonly serializable: boolean; readonly deadlineMs: number };
@@ -34,7 +38,7 @@ type ViewOptions = {
   readonly token: string | undefined;
   readonly limits: ScanLimits;
   /** Called when the view has been loaded, has changed its size, or has been closed. */
-  readonly onChange: (view: View, addedBytes: number) => void;
+  readonly onChange: (view: CatalogView, addedBytes: number) => void;
 };
 
 const CALL_TIMEOUT_MS = 10_000;
@@ -45,7 +49,7 @@ const FINGERPRINTS_MAX = 4096;
 /** A watch that delivers nothing for this long, although the store has changes for it, is given up. */
 const STALLED_MS = 2000;
 
-export class View {
+export class CatalogView {
   readonly options: ViewOptions;
   /** When a reader last asked for this view. */
   usedAtMs = 0;
@@ -56,9 +60,9 @@ export class View {
   readonly #context: RegistryContext;
   readonly #reflector: Reflector;
   readonly #closed = new AbortController();
-  #services: Services;
+  #services: NamespaceServices;
   /** Holds the reader's token once a remote cluster has refused the server's own permissions. */
-  #login: Pick<CallOptions, 'token'> = {};
+  #login: Pick<EtcdCallOptions, 'token'> = {};
   /** A slice of the list counts as the view's memory while it is read, and is given up with the view. */
   readonly #caller = { connection: {}, aborted: false, hold: (bytes: number) => this.#reportChange(bytes) };
   #loadedAt = 0;
@@ -74,8 +78,8 @@ export class View {
   constructor(context: RegistryContext, options: ViewOptions) {
     this.#context = context;
     this.options = options;
-    this.#services = new Services(options.ns);
-    this.#reflector = new Reflector(new Session(context, undefined), {
+    this.#services = new NamespaceServices(options.ns);
+    this.#reflector = new Reflector(new ServerSession(context, undefined), {
       request: serviceSpan(options.ns, options.service),
       getCallOptions: () => ({ calls: false, ...this.#login }),
       list: () => this.#load(),
@@ -113,7 +117,7 @@ export class View {
   }
 
   /** Returns the service as of `least` or later, if the view is known to have reached that revision. */
-  read(service: string, least: number): Reading | undefined {
+  read(service: string, least: number): ServiceReading | undefined {
     if (!this.isLoaded || this.#reflector.isApplying) return undefined;
     const revision = this.revision >= least ? least : this.#findConfirmedRevision(service);
     if (revision < least) return undefined;
@@ -126,8 +130,8 @@ export class View {
     service: string,
     least: number,
     reader: Reader,
-    call: CallOptions,
-  ): Promise<Reading | undefined> {
+    call: EtcdCallOptions,
+  ): Promise<ServiceReading | undefined> {
     const { deadlineMs } = reader;
     const { clock } = this.#context;
     const isLarge = this.#services.keys(service) > FINGERPRINT_KEYS;
@@ -162,7 +166,7 @@ export class View {
     this.#isClosed = this.#caller.aborted = true;
     this.failure = failure;
     this.#closed.abort();
-    this.#services = new Services(this.options.ns);
+    this.#services = new NamespaceServices(this.options.ns);
     this.#fingerprints.clear();
     this.#reportChange();
   }
@@ -182,7 +186,7 @@ export class View {
   async #readFingerprint(
     service: string,
     { api, serializable }: Reader,
-    { caller: _, ...call }: CallOptions,
+    { caller: _, ...call }: EtcdCallOptions,
   ): Promise<void> {
     const newest = { sortTarget: 'mod', sortOrder: 'descend', limit: 1, keysOnly: true } as const;
     const span = serviceSpan(this.options.ns, service);
@@ -208,7 +212,7 @@ export class View {
   }
 
   /** The list need not be current, since the watch follows it. So a member that is cut off can load a view too. */
-  async #load(serializable = true): Promise<Position> {
+  async #load(serializable = true): Promise<StorePosition> {
     const { epoch, token, limits } = this.options;
     try {
       return { epoch, revision: await startingOver(limits, (sample) => this.#list(sample, serializable)) };
@@ -222,10 +226,10 @@ export class View {
   }
 
   /** Returns the revision of the list. */
-  async #list(sample: Sample, serializable: boolean): Promise<number> {
+  async #list(sample: ScanTotals, serializable: boolean): Promise<number> {
     const { ns, service, epoch, limits } = this.options;
     const options = { span: serviceSpan(ns, service), serializable, sample };
-    this.#services = new Services(ns);
+    this.#services = new NamespaceServices(ns);
     let revision = 0;
     const call = { ...this.#login, internal: true, timeoutMs: CALL_TIMEOUT_MS, caller: this.#caller };
     for await (const slice of scan(this.#context.api, options, limits, call)) {

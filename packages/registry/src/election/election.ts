@@ -5,8 +5,8 @@
 import { onAbort, prefixEnd, sleep, utf8 } from '@muster/base';
 import { formatEpoch, ifLease } from '@muster/contract';
 import type { Compare, KeyValue } from '@muster/kv';
-import { type QueueEntry, type QueueStore, WaitQueue } from '@muster/kv/wait-queue';
-import type { Session } from './session.ts';
+import { LockQueues, type QueueEntry, type QueueStore } from '@muster/kv/wait-queue';
+import type { ServerSession } from './session.ts';
 
 /** After a crash of the elected server, its work pauses for this long. */
 const TTL_SECONDS = 5;
@@ -30,7 +30,11 @@ export type Candidate = {
 };
 
 /** Stands for election once, and resolves when the candidacy or the term has ended. Rejects if it cannot enter. */
-export async function campaign(session: Session, candidate: Candidate, signal: AbortSignal): Promise<void> {
+export async function campaign(
+  session: ServerSession,
+  candidate: Candidate,
+  signal: AbortSignal,
+): Promise<void> {
   const { api, clock } = session.context;
   const store: QueueStore = {
     txn: (request) => session.txn(request),
@@ -38,7 +42,7 @@ export async function campaign(session: Session, candidate: Candidate, signal: A
     leaseGrant: (request) => session.call((call) => api.leaseGrant(request, call)),
     leaseRevoke: (request) => session.call((call) => api.leaseRevoke(request, call), RESIGN_MS),
   };
-  const queue = new WaitQueue(store, clock);
+  const queue = new LockQueues(store, clock);
   const { id: lease } = await store.leaseGrant({ id: 0n, ttlSeconds: TTL_SECONDS });
   const ended = new AbortController();
   const off = onAbort(signal, () => ended.abort());
@@ -75,7 +79,7 @@ export async function campaign(session: Session, candidate: Candidate, signal: A
  * store extends all leases afterwards.
  */
 async function renew(
-  session: Session,
+  session: ServerSession,
   { prefix, lease, header: entered }: QueueEntry,
   candidate: Candidate,
   getRevision: () => number,

@@ -1,9 +1,9 @@
 import { type Log, sleep, throttleWarnings } from '@muster/base';
 import { isRefusal, KvError } from '@muster/contract';
-import type { CallOptions, RangeRequest, TxnRequest } from '@muster/kv';
+import type { EtcdCallOptions, RangeRequest, TxnRequest } from '@muster/kv';
 import { REGISTRY_PREFIX } from '@muster/services';
 import type { RegistryContext } from '../store/context.ts';
-import { type Credentials, Login } from '../store/login.ts';
+import { type Credentials, StoreLogin } from '../store/login.ts';
 
 const TIMEOUT_MS = 3000;
 const WARN_EVERY_MS = 60_000;
@@ -14,11 +14,11 @@ const QUIET_FAILURES = 2;
 const CHECKS_REMEDY = `set --health-check-user to a user with readwrite on the prefix ${REGISTRY_PREFIX}`;
 
 /** How a server's own work, such as its health checks, reaches the store and the log. */
-export class Session {
+export class ServerSession {
   readonly context: RegistryContext;
   /** Logs each message at most once a minute. */
   readonly warn: Log['warn'];
-  readonly #login: Login;
+  readonly #login: StoreLogin;
   readonly #internal: boolean;
   readonly #remedy: string;
 
@@ -27,11 +27,11 @@ export class Session {
     this.#remedy = remedy;
     this.context = context;
     this.warn = throttleWarnings(context.log, context.clock, 1, WARN_EVERY_MS);
-    this.#login = new Login(context, credentials);
+    this.#login = new StoreLogin(context, credentials);
     this.#internal = credentials === undefined;
   }
 
-  call<T>(send: (options: CallOptions) => Promise<T>, timeoutMs = TIMEOUT_MS): Promise<T> {
+  call<T>(send: (options: EtcdCallOptions) => Promise<T>, timeoutMs = TIMEOUT_MS): Promise<T> {
     return this.#login.call((options) => send({ ...options, internal: this.#internal, timeoutMs }));
   }
 
@@ -44,7 +44,7 @@ export class Session {
   }
 
   /** Returns the options for a watch, which ends if its member is cut off. */
-  watchOptions(): Promise<CallOptions> {
+  watchOptions(): Promise<EtcdCallOptions> {
     return this.call(async ({ timeoutMs: _, ...options }) => ({ ...options, requireLeader: 'lasting' }));
   }
 

@@ -9,7 +9,7 @@ import {
   type RegistryEvent,
   ROOT,
 } from '@muster/contract';
-import type { CallOptions, EtcdApi, Permission, ResponseHeader } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions, Permission, ResponseHeader } from '@muster/kv';
 import { Audit, type AuditOptions } from './audit.ts';
 import type { Events } from './events.ts';
 
@@ -60,10 +60,10 @@ export function auditAdministration(api: EtcdApi, options: AdministrationOptions
   const audit = new AdministrationAudit(api, options);
   const noting =
     <Request, Result extends { readonly header: ResponseHeader }>(
-      send: (request: Request, call: CallOptions) => Promise<Result>,
+      send: (request: Request, call: EtcdCallOptions) => Promise<Result>,
       describe: (request: Request) => Change,
     ) =>
-    (request: Request, call: CallOptions = {}) =>
+    (request: Request, call: EtcdCallOptions = {}) =>
       audit.change(
         () => describe(request),
         call,
@@ -126,7 +126,7 @@ class AdministrationAudit {
 
   async change<Result extends { readonly header: ResponseHeader }>(
     describe: () => Change,
-    call: CallOptions,
+    call: EtcdCallOptions,
     send: () => Promise<Result>,
   ): Promise<Result> {
     if (call.internal) return send();
@@ -139,7 +139,7 @@ class AdministrationAudit {
   }
 
   /** The event comes first, so that the backup has it. Otherwise every backup would be older than its store. */
-  async *backUp(call: CallOptions): ReturnType<EtcdApi['snapshot']> {
+  async *backUp(call: EtcdCallOptions): ReturnType<EtcdApi['snapshot']> {
     // Only those who may take a backup may list the users.
     const checked = await this.#api.userList({ ...call, timeoutMs: CHECK_MS }).catch(() => undefined);
     if (checked && this.#isOwnStore(checked.header)) await this.#noteBackup(call);
@@ -178,7 +178,7 @@ class AdministrationAudit {
     this.#run = mayGoOn ? { text, atMs: clock.nowMs() } : undefined;
   }
 
-  async #noteBackup(call: CallOptions): Promise<void> {
+  async #noteBackup(call: EtcdCallOptions): Promise<void> {
     const events = this.#options.getEvents();
     await events.note({
       event: { type: 'backup', ...(await this.#authors.describe(call)) },

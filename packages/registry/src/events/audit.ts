@@ -1,6 +1,6 @@
 /** Names and logs the authors of changes. A layer around `EtcdApi` covers the keys that stand-alone gateways and other clients write. */
 import { equalBytes, type Log, utf8, utf8Text } from '@muster/base';
-import type { CallOptions, Compare, EtcdApi, RequestOp, TxnRequest, WithHeader } from '@muster/kv';
+import type { Compare, EtcdApi, EtcdCallOptions, RequestOp, TxnRequest, WithHeader } from '@muster/kv';
 import {
   type Author,
   instanceOfKey,
@@ -14,7 +14,7 @@ import { findAuthor } from '../store/instances.ts';
 export type AuditOptions = {
   readonly log: Log<'info'>;
   /** Resolves with the user who makes a call, or with `undefined` if there are no users or it cannot tell. */
-  readonly identify: (call: CallOptions) => Promise<string | undefined>;
+  readonly identify: (call: EtcdCallOptions) => Promise<string | undefined>;
 };
 
 /** `action` completes the log's message. */
@@ -38,26 +38,26 @@ export class Audit {
   }
 
   /** Returns the user and the address of a call. `claimed` is the author that the written document names already. */
-  async describe(call: CallOptions, claimed?: Author): Promise<Pick<Author, 'user' | 'address'>> {
+  async describe(call: EtcdCallOptions, claimed?: Author): Promise<Pick<Author, 'user' | 'address'>> {
     const user = await this.#options.identify(call).catch(() => undefined);
     // A gateway in front of this member has seen the client's own address.
     return { user: user ?? claimed?.user, address: claimed?.address ?? findSource(call) };
   }
 
   /** Logs a change of the document under `key`, whose author has been described. */
-  logChange(key: Uint8Array, author: Author, call: CallOptions, revision: number | undefined): void {
+  logChange(key: Uint8Array, author: Author, call: EtcdCallOptions, revision: number | undefined): void {
     this.#log({ action: ACTIONS[author.action], key: abridgeKey(key) }, author, call, { revision });
   }
 
   /** Logs a write that names no author. */
-  async logWrite(audited: Audited, call: CallOptions, revision: number | undefined): Promise<void> {
+  async logWrite(audited: Audited, call: EtcdCallOptions, revision: number | undefined): Promise<void> {
     this.#log(audited, await this.describe(call), call, { revision });
   }
 
   #log(
     { action, key }: Audited,
     { user, address, reason }: Partial<Author>,
-    call: CallOptions,
+    call: EtcdCallOptions,
     more: object,
   ) {
     // Any client can claim an address as a gateway does, so the line also says where the write came from.
@@ -72,14 +72,14 @@ export function auditWrites(api: EtcdApi, options: AuditOptions): Partial<EtcdAp
   const audit = new Audit(options);
   const logWhenDone = async <Result extends WithHeader<{ readonly deleted?: number }>>(
     audited: Audited,
-    call: CallOptions,
+    call: EtcdCallOptions,
     done: Promise<Result>,
   ) => {
     const result = await done;
     if (result.deleted !== 0) await audit.logWrite(audited, call, result.header.revision);
     return result;
   };
-  const auditTxn = async (audited: Audited, request: TxnRequest, call: CallOptions) => {
+  const auditTxn = async (audited: Audited, request: TxnRequest, call: EtcdCallOptions) => {
     const [first, ...rest] = request.success as [RequestOp, ...RequestOp[]];
     const author = audited.author && { ...audited.author, ...(await audit.describe(call, audited.author)) };
     const signed =
@@ -117,7 +117,7 @@ export function auditWrites(api: EtcdApi, options: AuditOptions): Partial<EtcdAp
 }
 
 const abridgeKey = (key: Uint8Array) => utf8Text(key.subarray(0, KEY_BYTES_MAX));
-const findSource = ({ source }: CallOptions) => source?.replace(/^::ffff:(?=.*\.)/, '');
+const findSource = ({ source }: EtcdCallOptions) => source?.replace(/^::ffff:(?=.*\.)/, '');
 
 function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {
   for (let at = 0; at < prefix.length; at++) if (key[at] !== prefix[at]) return false;
@@ -126,7 +126,7 @@ function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {
 
 function findAudited(
   target: { readonly key: Uint8Array; readonly value?: Uint8Array | undefined },
-  call: CallOptions,
+  call: EtcdCallOptions,
   [first]: readonly Compare[] = [],
 ): Audited | undefined {
   if (call.internal || !startsWith(target.key, REGISTRY)) return undefined;

@@ -1,14 +1,14 @@
 /** Watches one prefix, and keeps the changes with their times until some server has recorded their events. */
 import { countEventBytes } from '@muster/etcd';
 import type { Event, WatchRequest } from '@muster/kv';
-import type { Session } from '../election/session.ts';
-import { type Position, Reflector } from '../reflector/reflector.ts';
+import type { ServerSession } from '../election/session.ts';
+import { Reflector, type StorePosition } from '../reflector/reflector.ts';
 
 /** The watch pauses when the queue holds this many bytes, and the store's history keeps the later changes. */
 const BYTES_MAX = 16 * 1024 * 1024;
 
 /** The changes of whole revisions, up to `revision`. `changes` is absent if a compaction has removed those revisions. */
-export type Batch = {
+export type ChangedRevisions = {
   readonly changes: readonly Event[] | undefined;
   /** A compaction has removed the changes or a previous value, which another server may still have. */
   readonly isIncomplete: boolean;
@@ -20,8 +20,8 @@ export type Batch = {
 };
 
 export class ChangeQueue {
-  batches: Batch[] = [];
-  readonly #session: Session;
+  batches: ChangedRevisions[] = [];
+  readonly #session: ServerSession;
   readonly #request: WatchRequest;
   readonly #reflector: Reflector;
   #revision: number;
@@ -34,9 +34,9 @@ export class ChangeQueue {
    * It calls `onNews` whenever `revision` may have advanced.
    */
   constructor(
-    session: Session,
+    session: ServerSession,
     request: WatchRequest,
-    start: Position & { readonly restoredAt: number },
+    start: StorePosition & { readonly restoredAt: number },
     onNews: () => void,
   ) {
     this.#session = session;
@@ -85,7 +85,7 @@ export class ChangeQueue {
     void this.#reflector.run('cannot record events', signal);
   }
 
-  #add(changes: Batch['changes'], revision: number): void {
+  #add(changes: ChangedRevisions['changes'], revision: number): void {
     const { clock } = this.#session.context;
     const bytes = countEventBytes(changes ?? []);
     const lacksPrevious = ({ type, kv, prevKv }: Event) => !prevKv && (type === 'delete' || kv.version > 1);

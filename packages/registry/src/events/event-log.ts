@@ -3,8 +3,8 @@ import { orElse, type Steps, sortInSteps, toSpan, utf8, utf8Text, waitAtMost } f
 import { formatEpoch, KvError, type RegistryEvent } from '@muster/contract';
 import type { KeyValue, RequestOp, WatchBatch } from '@muster/kv';
 import { EVENTS_PREFIX, EVENTS_SPAN } from '@muster/services';
-import type { Session } from '../election/session.ts';
-import { listKeys, type Position, Reflector } from '../reflector/reflector.ts';
+import type { ServerSession } from '../election/session.ts';
+import { listKeys, Reflector, type StorePosition } from '../reflector/reflector.ts';
 import { EVERYWHERE } from './derive.ts';
 
 /** The cursor says up to which position events have been recorded. Every write of events compares and moves the cursor. */
@@ -54,7 +54,7 @@ export function isByOperator({ type, action, user, address }: RegistryEvent): bo
 }
 
 /** Some consecutive events of one stream, or one note. A chunk's key has all fields that are needed to find and to delete the events. */
-export type Chunk = {
+export type EventChunk = {
   /** The position and the time of the last event. */
   readonly position: string;
   readonly timeMs: number;
@@ -75,7 +75,7 @@ export function encodeChunk(stream: string, events: readonly StoredEvent[]): Req
 }
 
 /** Leaves out values that are no events, since root may write anything into a chunk's key. */
-export function decodeChunk({ value }: Chunk): StoredEvent[] {
+export function decodeChunk({ value }: EventChunk): StoredEvent[] {
   const events: unknown = orElse(() => JSON.parse(utf8Text(value)), []);
   return Array.isArray(events)
     ? events.filter((event) => Number.isInteger(event?.revision + event?.index))
@@ -83,7 +83,7 @@ export function decodeChunk({ value }: Chunk): StoredEvent[] {
 }
 
 /** Makes a chunk of a note, which has the revision of its key. */
-function decodeNote({ value, modRevision: revision }: KeyValue): Chunk | undefined {
+function decodeNote({ value, modRevision: revision }: KeyValue): EventChunk | undefined {
   const stored: StoredEvent | undefined = orElse(() => JSON.parse(utf8Text(value)), undefined);
   if (!stored || !Number.isInteger(stored.index)) return undefined;
 
@@ -117,14 +117,14 @@ type Following = {
 /** A server loads the events only when it is asked for events or has to record some. A watch then keeps the copy current. */
 export class EventLog {
   /** The copy of the recorded events, by the chunks' keys. */
-  readonly chunks = new Map<string, Chunk>();
+  readonly chunks = new Map<string, EventChunk>();
   /** `chunks` has all events up to this position. */
   position = formatPosition(0);
-  readonly #session: Session;
+  readonly #session: ServerSession;
   #following: Following | undefined;
   #changed = Promise.withResolvers<true>();
 
-  constructor(session: Session) {
+  constructor(session: ServerSession) {
     this.#session = session;
   }
 
@@ -188,7 +188,7 @@ export class EventLog {
     return { reflector, loaded: loaded.promise, closed };
   }
 
-  async #load(): Promise<Position> {
+  async #load(): Promise<StorePosition> {
     const listed = await listKeys(this.#session, { span: EVENTS_SPAN });
     this.chunks.clear();
     this.position = formatPosition(0);
@@ -231,7 +231,7 @@ export class EventLog {
 }
 
 /** Returns the keys of the oldest chunks of the longest streams, so that at most `limit` events remain. */
-function* trim(entries: [string, Chunk][], limit: number): Steps<string[]> {
+function* trim(entries: [string, EventChunk][], limit: number): Steps<string[]> {
   let total = entries.reduce((sum, [, { count }]) => sum + count, 0);
   if (total <= limit) return [];
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { toSpan, utf8 } from '@muster/base';
 import { type InstancePut, ifModRevision, KvError, type RegistryEvent } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import { login, withUsers } from '../../../member/test/auth-harness.ts';
 import { SimCluster } from '../../../member/test/sim-cluster.ts';
 import { putConfigRecord, startRecording } from '../../test/recording-server.ts';
@@ -27,7 +27,7 @@ async function setup(options: Partial<RegistryOptions> = {}) {
   const server = startRecording(member, cluster.prng, options);
   const { api, registry } = server;
   const wait = <T>(work: Promise<T>) => cluster.wait(work);
-  const read = async (query: Partial<EventQuery> = {}, call: CallOptions = OWN) =>
+  const read = async (query: Partial<EventQuery> = {}, call: EtcdCallOptions = OWN) =>
     (await wait(registry.listEvents({ ns, ...query }, call))).result;
   await cluster.run(100);
   return {
@@ -223,7 +223,7 @@ test("a configuration's event is among those of the services that read it, and n
   const success = [putConfigRecord('shared', 1, ['default/orders', 'default/vault', 'staging/stock'])];
   await wait(api.txn({ compare: [], success, failure: [] }, OWN));
 
-  const listServices = async (service: string, call: CallOptions) =>
+  const listServices = async (service: string, call: EtcdCallOptions) =>
     (await read({ service }, call)).events.map(({ services }) => services);
   assert.deepEqual(await listServices('orders', OWN), [['orders', 'vault']]);
   assert.deepEqual(await listServices('orders', ann), [['orders']]);

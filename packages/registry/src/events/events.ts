@@ -11,22 +11,22 @@ import {
   type RegistryEvent,
   toConfigLayerKey,
 } from '@muster/contract';
-import type { CallOptions, EtcdApi, ResponseHeader } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions, ResponseHeader } from '@muster/kv';
 import { EVENTS_PREFIX, EVENTS_SPAN, toLaneNamespace } from '@muster/services';
 import type { StoreContext } from '@muster/store-access';
-import { Session } from '../election/session.ts';
+import { ServerSession } from '../election/session.ts';
 import { ReadAccess } from '../store/read-access.ts';
 import { EVERYWHERE } from './derive.ts';
 import {
-  type Chunk,
   decodeChunk,
+  type EventChunk,
   EventLog,
   getPosition,
   getRevision,
   isByOperator,
   type StoredEvent,
 } from './event-log.ts';
-import { type Note, Notes } from './notes.ts';
+import { type EventNote, Notes } from './notes.ts';
 import { type EventLimits, Recorder } from './recorder.ts';
 import { type Receiver, Webhook } from './webhook.ts';
 
@@ -57,7 +57,7 @@ const REMEDY = `start this gateway with --token-user NAME:PASSWORD, for a user w
 
 export class Events {
   readonly #context: StoreContext;
-  readonly #session: Session;
+  readonly #session: ServerSession;
   readonly #log: EventLog;
   readonly #limits: EventLimits;
   readonly #closed = new AbortController();
@@ -70,7 +70,7 @@ export class Events {
   /** `own` is the API that calls with the server's own permissions. */
   constructor(context: StoreContext, own: EtcdApi, limits: EventLimits) {
     this.#context = context;
-    this.#session = new Session({ ...context, api: own }, undefined, REMEDY);
+    this.#session = new ServerSession({ ...context, api: own }, undefined, REMEDY);
     this.#log = new EventLog(this.#session);
     this.#limits = limits;
   }
@@ -90,7 +90,7 @@ export class Events {
   }
 
   /** Records an event that no change of a key shows. It resolves when the store has it, or soon if the store is away, and never rejects. */
-  note(note: Note): Promise<unknown> | undefined {
+  note(note: EventNote): Promise<unknown> | undefined {
     return this.#notes?.add(note);
   }
 
@@ -108,7 +108,7 @@ export class Events {
   }
 
   /** See `Registry.listEvents`. */
-  async list(query: EventQuery, call: CallOptions, context = this.#context) {
+  async list(query: EventQuery, call: EtcdCallOptions, context = this.#context) {
     const { clock } = context;
     const endMs = clock.nowMs() + (query.wait?.ms ?? 0);
     const woken = { now: Promise.withResolvers<undefined>() };
@@ -150,7 +150,7 @@ export class Events {
   }
 
   /** A client that may read the keys of the events learns nothing more from their list. */
-  async #mayReadAll(call: CallOptions): Promise<boolean> {
+  async #mayReadAll(call: EtcdCallOptions): Promise<boolean> {
     const request = { ...EVENTS_SPAN, countOnly: true, uncounted: true, serializable: true };
     return (await permitted(this.#context.api.range(request, call))) !== undefined;
   }
@@ -159,7 +159,7 @@ export class Events {
     query: EventQuery,
     header: ResponseHeader,
     access: ReadAccess,
-    call: CallOptions,
+    call: EtcdCallOptions,
   ): Promise<EventList> {
     const { ns, service, instance, type, limit = PAGE_EVENTS } = query;
     const sinceMs = Math.max(
@@ -215,7 +215,7 @@ export class Events {
 }
 
 /** Reads of secrets, changes of access and backups name users and their addresses. */
-const isConfidential = ({ isNote, stream }: Chunk): boolean => isNote && stream !== 'restore';
+const isConfidential = ({ isNote, stream }: EventChunk): boolean => isNote && stream !== 'restore';
 
 /** Such an event says that the history of every service has a hole. */
 const isOfWholeStore = ({ type }: StoredEvent): boolean => type === 'gap' || type === 'restore';
@@ -225,7 +225,7 @@ const isSeenFrom = (ns: string, { layer }: StoredEvent): boolean =>
   !layer || layer.ns === ns || layer.ns === DEFAULT_NAMESPACE;
 
 /** Finds the layers whose changes the client may not read. */
-async function findHiddenLayers(chunks: readonly Chunk[], ns: string, access: ReadAccess) {
+async function findHiddenLayers(chunks: readonly EventChunk[], ns: string, access: ReadAccess) {
   const hidden = new Set<string>();
   for (const chunk of chunks.filter((candidate) => candidate.ns === EVERYWHERE && !candidate.isNote))
     for (const event of decodeChunk(chunk).filter((candidate) => isSeenFrom(ns, candidate))) {
@@ -249,7 +249,7 @@ function findLayerKey({ config, layer }: StoredEvent): string | undefined {
 
 /** Lists the accepted events, newest first. Beyond the first `enough` events, the list may have gaps. */
 function* findNewest(
-  chunks: Chunk[],
+  chunks: EventChunk[],
   accepts: (event: StoredEvent) => boolean,
   enough: number,
 ): Steps<StoredEvent[]> {

@@ -5,10 +5,10 @@
 import { setRecent, sleep, utf8, waitAtMost } from '@muster/base';
 import { ifAbsent, type RegistryEvent } from '@muster/contract';
 import type { RequestOp } from '@muster/kv';
-import type { Session } from '../election/session.ts';
+import type { ServerSession } from '../election/session.ts';
 import { CURSOR_KEY, NOTED_KEY, NOTES_PREFIX } from './event-log.ts';
 
-export type Note = {
+export type EventNote = {
   /** The event without its time and its revision. */
   readonly event: Pick<RegistryEvent, 'type'> & {
     readonly [Name in Exclude<keyof RegistryEvent, 'time' | 'revision'>]?: RegistryEvent[Name] | undefined;
@@ -19,7 +19,7 @@ export type Note = {
   readonly isEtcdFeature?: boolean;
 };
 
-type TimedEvent = Note['event'] & { readonly time: string };
+type TimedEvent = EventNote['event'] & { readonly time: string };
 
 /** What has happened is not held up longer by its note. */
 const WAIT_MS = 1000;
@@ -41,7 +41,7 @@ export function putNotes(notes: readonly (readonly [string, TimedEvent])[]): Req
 }
 
 export class Notes {
-  readonly #session: Session;
+  readonly #session: ServerSession;
   readonly #onStored: () => void;
   readonly #closed = new AbortController();
   /** The notes that the store lacks, by their ids, the oldest first. */
@@ -55,13 +55,13 @@ export class Notes {
   /** The attempt that has not begun yet. */
   #next: Promise<void> | undefined;
 
-  constructor(session: Session, onStored: () => void) {
+  constructor(session: ServerSession, onStored: () => void) {
     this.#session = session;
     this.#onStored = onStored;
   }
 
   /** Resolves when the note is stored, or when that has failed or takes long. The note is then stored later. */
-  add({ event, id, isEtcdFeature }: Note): Promise<unknown> {
+  add({ event, id, isEtcdFeature }: EventNote): Promise<unknown> {
     const known = id === undefined ? undefined : this.#attempts.get(id);
     if (known) return known;
 

@@ -25,8 +25,8 @@ import {
 } from '@muster/contract';
 import type { Compare, RequestOp } from '@muster/kv';
 import { REGISTRY_PREFIX } from '@muster/services';
-import type { Session } from '../election/session.ts';
-import { type Batch, ChangeQueue } from './change-queue.ts';
+import type { ServerSession } from '../election/session.ts';
+import { type ChangedRevisions, ChangeQueue } from './change-queue.ts';
 import { buildGap, deriveEvents, type Finding } from './derive.ts';
 import {
   CURSOR_KEY,
@@ -78,7 +78,7 @@ type Following = {
 };
 
 export class Recorder {
-  readonly #session: Session;
+  readonly #session: ServerSession;
   readonly #log: EventLog;
   readonly #limits: EventLimits;
   readonly #isElected: () => boolean;
@@ -95,7 +95,7 @@ export class Recorder {
   #next: Promise<void> | undefined;
 
   /** Records from now until `close`. It writes nothing to a store that has no services or versions of configurations. */
-  constructor(session: Session, log: EventLog, limits: EventLimits, isElected: () => boolean) {
+  constructor(session: ServerSession, log: EventLog, limits: EventLimits, isElected: () => boolean) {
     this.#session = session;
     this.#log = log;
     this.#limits = limits;
@@ -239,7 +239,7 @@ export class Recorder {
       const batches = following.queues.flatMap((queue) => queue.batches);
       // A standby leaves the rest to a server that is still at work, even if a flood of changes has put that one behind.
       if (ageMs > 0 && batches.length < pending) return;
-      const hasWaited = ({ atMs }: Batch, ms: number) => clock.nowMs() - atMs >= ms;
+      const hasWaited = ({ atMs }: ChangedRevisions, ms: number) => clock.nowMs() - atMs >= ms;
       if (!movesCursor && !batches.some((batch) => hasWaited(batch, ageMs))) return;
       if (cursor && batches.some((batch) => batch.isIncomplete && !hasWaited(batch, DELAY_MS.gap))) return;
       const derived = await getScheduler(clock).run(deriveAll(batches, reached.revision), {
@@ -358,7 +358,7 @@ export class Recorder {
 }
 
 /** Lists the events up to `revision`, in the order of their revisions. Gaps that follow each other count as one. */
-function* deriveAll(batches: readonly Batch[], revision: number): Steps<Timed[]> {
+function* deriveAll(batches: readonly ChangedRevisions[], revision: number): Steps<Timed[]> {
   const found: Timed[] = [];
   for (const { changes, revision: last, wallMs: timeMs } of batches)
     for (const { ns, event, writtenAt } of changes ? yield* deriveEvents(changes) : [buildGap(last)])

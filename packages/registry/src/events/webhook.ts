@@ -8,11 +8,11 @@ import { type EventType, ifAbsent } from '@muster/contract';
 import type { Compare } from '@muster/kv';
 import { EVENTS_PREFIX, formatEventSentence } from '@muster/services';
 import { campaign } from '../election/election.ts';
-import type { Session } from '../election/session.ts';
+import type { ServerSession } from '../election/session.ts';
 import { EVERYWHERE } from './derive.ts';
 import {
-  type Chunk,
   decodeChunk,
+  type EventChunk,
   type EventLog,
   formatPosition,
   getPosition,
@@ -21,7 +21,7 @@ import {
 } from './event-log.ts';
 
 /** An event as a receiver gets it. `id` is the same in each attempt. */
-export type Delivery = {
+export type WebhookDelivery = {
   readonly id: string;
   /** The event as a sentence of plain text. */
   readonly text: string;
@@ -36,7 +36,7 @@ export type Receiver = {
   /** The types that it gets. By default it gets what people have done, and each refusal and rollback. */
   readonly types: readonly EventType[] | 'all' | undefined;
   /** Resolves when the receiver has accepted the event. */
-  send(delivery: Delivery, signal: AbortSignal): Promise<void>;
+  send(delivery: WebhookDelivery, signal: AbortSignal): Promise<void>;
 };
 
 const BACKOFF = { firstMs: 500, maxMs: 30_000 };
@@ -44,7 +44,7 @@ const BACKOFF = { firstMs: 500, maxMs: 30_000 };
 const POLL_MS = 60_000;
 
 export class Webhook {
-  readonly #session: Session;
+  readonly #session: ServerSession;
   readonly #log: EventLog;
   readonly #receiver: Receiver;
   readonly #prefix: string;
@@ -52,7 +52,7 @@ export class Webhook {
   /** A receiver that is new gets the events from this time on. */
   readonly #startMs: number;
 
-  constructor(session: Session, log: EventLog, receiver: Receiver) {
+  constructor(session: ServerSession, log: EventLog, receiver: Receiver) {
     this.#session = session;
     this.#log = log;
     this.#receiver = receiver;
@@ -113,7 +113,7 @@ export class Webhook {
   }
 
   /** Resolves when the receiver has the event, or the signal has fired. */
-  async #deliver(delivery: Delivery, signal: AbortSignal): Promise<void> {
+  async #deliver(delivery: WebhookDelivery, signal: AbortSignal): Promise<void> {
     const { clock, prng } = this.#session.context;
     for (let attempt = 0; !signal.aborted; attempt++) {
       try {
@@ -157,7 +157,10 @@ export class Webhook {
   }
 }
 
-function* findOldest(chunks: readonly Chunk[], accepts: (event: StoredEvent) => boolean): Steps<Found[]> {
+function* findOldest(
+  chunks: readonly EventChunk[],
+  accepts: (event: StoredEvent) => boolean,
+): Steps<Found[]> {
   const found: Found[] = [];
   for (const chunk of chunks) {
     found.push(
@@ -173,10 +176,10 @@ function* findOldest(chunks: readonly Chunk[], accepts: (event: StoredEvent) => 
   );
 }
 
-type Found = { readonly chunk: Chunk; readonly event: StoredEvent };
+type Found = { readonly chunk: EventChunk; readonly event: StoredEvent };
 
 /** The time is part of the id, because a restored store may use a revision again. */
-function toDelivery({ ns }: Chunk, { index, ...event }: StoredEvent): Delivery {
+function toDelivery({ ns }: EventChunk, { index, ...event }: StoredEvent): WebhookDelivery {
   const id = `evt_${event.revision}_${index}_${Date.parse(event.time)}`;
   const placed = ns === EVERYWHERE ? event : { ...event, ns };
   return { id, text: formatEventSentence(placed), event: placed };

@@ -1,3 +1,3 @@
 /** The evidence on which canaries and trials are evaluated. */
 export { PATIENCE_MS } from './inquiry.ts';
-export type { Findings, InstancesOnTrial, Question, Source } from './question.ts';
+export type { EvidenceQuestion, Findings, InstancesOnTrial, SourceFindings } from './question.ts';

@@ -3,7 +3,7 @@ import { type Clock, type Steps, waitAtMost } from '@muster/base';
 import type { PeerQueries } from '../store/peer-queries.ts';
 import type { Observation } from './observation.ts';
 import type { Observations } from './observations.ts';
-import { type Findings, namePhase, type Question } from './question.ts';
+import { type EvidenceQuestion, type Findings, namePhase } from './question.ts';
 
 /** A server that hangs delays a verdict by at most this time. */
 export const PATIENCE_MS = 500;
@@ -24,12 +24,12 @@ export class Inquiry {
     this.#query = peerQueries.add({
       name: 'findings',
       questionsMax: QUESTIONS_MAX,
-      report: (questions: readonly Question[]) => this.#report(questions),
+      report: (questions: readonly EvidenceQuestion[]) => this.#report(questions),
     });
   }
 
   /** Has all servers observe a candidate, unless they do already, and adds up what they have seen. It never rejects. */
-  async gather(question: Question): Promise<Gathered> {
+  async gather(question: EvidenceQuestion): Promise<Gathered> {
     const observation = this.observations.observe(question);
 
     // An answer that comes too late counts in the next round. A question that has not been sent by then is dropped.
@@ -52,7 +52,7 @@ export class Inquiry {
     for (const { server, report } of answers ?? []) if (report) observation.others.set(server, report);
   }
 
-  *#report(questions: readonly Question[]): Steps<Findings[]> {
+  *#report(questions: readonly EvidenceQuestion[]): Steps<Findings[]> {
     // Clients must hear of all trials before the first instance changes.
     const observed = questions.map((question) => this.observations.observe(question));
     const findings: Findings[] = [];

@@ -1,17 +1,17 @@
 /** Collects what the clients of this server report about one canary, or about one trial in one service. */
 import type { Clock } from '@muster/base';
 import type { ReportRow } from '@muster/contract';
-import { Collector, type Side, type Sides, summarizePast, toCounters } from '@muster/verdicts';
-import { Counters } from '../traffic/counters.ts';
-import type { Report } from '../traffic/traffic-table.ts';
+import { EvidenceCollector, type Side, type Sides, summarizePast, toCounters } from '@muster/verdicts';
+import { TrafficCounters } from '../traffic/counters.ts';
+import type { PermittedReport } from '../traffic/traffic-table.ts';
 import type { CallsByService } from './outgoing-calls.ts';
 import type { TrialPast } from './past.ts';
 import {
+  type EvidenceQuestion,
   type Findings,
   mergeFindings,
   namePhase,
-  type Question,
-  type Source,
+  type SourceFindings,
   type SourceName,
 } from './question.ts';
 import { placeInCanary, placeInTrial } from './sides.ts';
@@ -20,7 +20,10 @@ import { placeInCanary, placeInTrial } from './sides.ts';
 const CALLED_MAX = 500;
 
 const createPhase = (beganMs: number) => {
-  const createTotals = (): Sides<Counters> => ({ candidate: new Counters(), control: new Counters() });
+  const createTotals = (): Sides<TrafficCounters> => ({
+    candidate: new TrafficCounters(),
+    control: new TrafficCounters(),
+  });
   return {
     beganMs,
     totals: { calls: createTotals(), overlapping: createTotals(), outgoing: createTotals() },
@@ -30,7 +33,7 @@ const createPhase = (beganMs: number) => {
 
 export class Observation {
   /** The latest question, and the time at which it came. */
-  question: Question;
+  question: EvidenceQuestion;
   askedAtMs = 0;
   /** The latest findings of the other servers, if this one has asked them. One that does not answer keeps its last, so that its silence promotes nothing. */
   readonly others = new Map<string, Findings>();
@@ -39,10 +42,10 @@ export class Observation {
   /** The calls before a trial. A canary has none. */
   readonly past: TrialPast | undefined;
   readonly #clock: Pick<Clock, 'nowMs' | 'wallMs'>;
-  readonly #collectors: Record<SourceName, Collector> = {
-    calls: new Collector(),
-    overlapping: new Collector(),
-    outgoing: new Collector(),
+  readonly #collectors: Record<SourceName, EvidenceCollector> = {
+    calls: new EvidenceCollector(),
+    overlapping: new EvidenceCollector(),
+    outgoing: new EvidenceCollector(),
   };
   /** The calls that each instance on trial had made before its first report. */
   readonly #outgoingPast = new Map<string, CallsByService>();
@@ -51,7 +54,7 @@ export class Observation {
   #calledAtMs: number;
   #isUncounted = false;
 
-  constructor(question: Question, clock: Pick<Clock, 'nowMs' | 'wallMs'>, past?: TrialPast) {
+  constructor(question: EvidenceQuestion, clock: Pick<Clock, 'nowMs' | 'wallMs'>, past?: TrialPast) {
     this.question = question;
     this.past = past;
     this.#clock = clock;
@@ -59,7 +62,7 @@ export class Observation {
     this.#phase = createPhase(clock.nowMs());
   }
 
-  update(question: Question): void {
+  update(question: EvidenceQuestion): void {
     if (question.step !== this.question.step) this.#beginStep();
     if (namePhase(question) !== namePhase(this.question)) this.#beginPhase();
     this.question = question;
@@ -82,7 +85,7 @@ export class Observation {
 
   /** Adds the rows of one report that concern the service. */
   addCalls(
-    { caller, user = '', reporter }: Pick<Report, 'caller' | 'user' | 'reporter'>,
+    { caller, user = '', reporter }: Pick<PermittedReport, 'caller' | 'user' | 'reporter'>,
     rows: readonly ReportRow[],
   ): void {
     const { candidate } = this.question;
@@ -150,7 +153,7 @@ export class Observation {
     return mergeFindings([this.report(), ...this.others.values()]);
   }
 
-  #reportSource(name: SourceName, past: Source['past'] = []): Source {
+  #reportSource(name: SourceName, past: SourceFindings['past'] = []): SourceFindings {
     const { candidate, control } = this.#phase.totals[name];
     const totals = { candidate: candidate.toCounts(), control: control.toCounts() };
     return { evidence: this.#collectors[name].evidence, past, totals };

@@ -9,16 +9,16 @@ import { PeerQueries } from '../store/peer-queries.ts';
 import { TrafficTable } from '../traffic/traffic-table.ts';
 import { Inquiry } from './inquiry.ts';
 import { Observations } from './observations.ts';
-import type { Question, Source } from './question.ts';
+import type { EvidenceQuestion, SourceFindings } from './question.ts';
 
 const ORDERS = { ns: 'default', service: 'orders', step: '0' };
-const CANARY: Question = { ...ORDERS, id: 'canary', candidate: { version: '2' } };
-const TRIAL: Question = {
+const CANARY: EvidenceQuestion = { ...ORDERS, id: 'canary', candidate: { version: '2' } };
+const TRIAL: EvidenceQuestion = {
   ...ORDERS,
   id: 'trial',
   candidate: { instances: ['a'], versions: ['2'], isAlone: false, isTaking: false },
 };
-const TAKING = { ...TRIAL, candidate: { ...TRIAL.candidate, isTaking: true } } as Question;
+const TAKING = { ...TRIAL, candidate: { ...TRIAL.candidate, isTaking: true } } as EvidenceQuestion;
 const ANNOUNCEMENT = { ...TAKING, isAnnouncement: true };
 const FAILED = { service: 'orders', version: '2', calls: 9, errors: 9, statuses: { 500: 9 } };
 
@@ -32,7 +32,7 @@ function createServer() {
 }
 
 /** Returns the calls of the candidate, of its peers and of its past. */
-function countCalls({ evidence, past }: Source) {
+function countCalls({ evidence, past }: SourceFindings) {
   const { candidate, control } = addSides(evidence.samples);
   return [candidate.calls, control.calls, addSides(past).control.calls];
 }

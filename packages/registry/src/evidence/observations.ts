@@ -2,11 +2,11 @@
 import { type Clock, setRecent, type Timer } from '@muster/base';
 import type { ReportRow, TrialFrame } from '@muster/contract';
 import type { ServiceId } from '@muster/services';
-import type { Report, TrafficTable } from '../traffic/traffic-table.ts';
+import type { PermittedReport, TrafficTable } from '../traffic/traffic-table.ts';
 import { Observation } from './observation.ts';
 import { OutgoingCalls } from './outgoing-calls.ts';
-import { listSlots, type Slot, TrialPast } from './past.ts';
-import type { InstancesOnTrial, Question } from './question.ts';
+import { listSlots, type TimeSlot, TrialPast } from './past.ts';
+import type { EvidenceQuestion, InstancesOnTrial } from './question.ts';
 
 /** An observation outlasts the election of another server. */
 const LAPSE_MS = 10_000;
@@ -24,9 +24,9 @@ const NAMED_MAX = 2000;
 const LAST_REPORTS = { ms: 1000, count: 64 };
 
 /** A trial that has not passed. The traffic since its beginning does not show how the service does with its promoted value. */
-type Aborted = { readonly slots: readonly Slot[]; readonly endedMs: number };
+type Aborted = { readonly slots: readonly TimeSlot[]; readonly endedMs: number };
 
-type TimedReport = Pick<Report, 'ns' | 'rows'> & { readonly atMs: number };
+type TimedReport = Pick<PermittedReport, 'ns' | 'rows'> & { readonly atMs: number };
 
 const toKey = ({ ns, service }: ServiceId): string => `${ns}/${service}`;
 
@@ -50,7 +50,7 @@ export class Observations {
     table.listeners.add((report) => this.#take(report));
   }
 
-  find(rollout: ServiceId & Pick<Question, 'id'>): Observation | undefined {
+  find(rollout: ServiceId & Pick<EvidenceQuestion, 'id'>): Observation | undefined {
     return this.#observed.get(toKey(rollout))?.get(rollout.id);
   }
 
@@ -60,7 +60,7 @@ export class Observations {
   }
 
   /** Begins to observe a rollout, or goes on. */
-  observe(question: Question): Observation {
+  observe(question: EvidenceQuestion): Observation {
     const known = this.find(question);
     const observation = known ?? this.#begin(question);
     observation.update(question);
@@ -81,7 +81,7 @@ export class Observations {
     for (const observation of this.#lapses.keys()) this.#forget(observation);
   }
 
-  #begin(question: Question): Observation {
+  #begin(question: EvidenceQuestion): Observation {
     const { candidate } = question;
     const past = 'instances' in candidate ? this.#findPast(question, candidate) : undefined;
     const observation = new Observation(question, this.#clock, past);
@@ -91,7 +91,7 @@ export class Observations {
     return observation;
   }
 
-  #findPast({ isAnnouncement, ...service }: Question, { isAlone }: InstancesOnTrial): TrialPast {
+  #findPast({ isAnnouncement, ...service }: EvidenceQuestion, { isAlone }: InstancesOnTrial): TrialPast {
     const last = this.listTrials(service).at(-1);
     if (last) this.#noteEnd(last);
 
@@ -165,7 +165,7 @@ export class Observations {
     return this.#sinceMs;
   }
 
-  #take(report: Report): void {
+  #take(report: PermittedReport): void {
     const { ns, rows } = report;
     this.#lastReports.push({ ns, rows, atMs: this.#clock.nowMs() });
     if (this.#lastReports.length > LAST_REPORTS.count) this.#lastReports.shift();

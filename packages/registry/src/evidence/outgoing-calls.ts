@@ -2,7 +2,7 @@
 import { setRecent } from '@muster/base';
 import { classifyStatus, isError, type ReportRow } from '@muster/contract';
 import { addCounters, type CallCounters, createCounters, toCounters } from '@muster/verdicts';
-import type { Report, Reporter } from '../traffic/traffic-table.ts';
+import type { PermittedReport, Reporter } from '../traffic/traffic-table.ts';
 
 /** An instance is followed in its calls to at most this many services. */
 const CALLED_MAX = 64;
@@ -26,7 +26,10 @@ export class OutgoingCalls {
   readonly #recent = new WeakMap<Reporter, Map<string, RecentRows>>();
 
   /** Calls belong to an instance only if their client registers no other instance of its service. */
-  add({ ns, rows, reporter }: Report, findListeners: (service: string) => readonly Listener[]): void {
+  add(
+    { ns, rows, reporter }: PermittedReport,
+    findListeners: (service: string) => readonly Listener[],
+  ): void {
     const registered = reporter?.listInstances().filter(({ namespace }) => namespace === ns) ?? [];
     if (!reporter || registered.length > REGISTERED_MAX) return;
 

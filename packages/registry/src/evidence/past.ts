@@ -2,19 +2,19 @@
 import type { ReportRow } from '@muster/contract';
 import type { ServiceId } from '@muster/services';
 import { type Period, type Sample, summarizePast, toCounters } from '@muster/verdicts';
-import type { Counts } from '../traffic/counters.ts';
+import type { StoredCounts } from '../traffic/counters.ts';
 import type { TrafficTable } from '../traffic/traffic-table.ts';
 
 /** At most this many rows of the last moments before the change are kept. */
 const LATEST_ROWS_MAX = 5000;
 
-type Cells = Iterable<readonly [label: string | null, Pick<Counts, 'statuses' | 'latency'>]>;
+type Cells = Iterable<readonly [label: string | null, Pick<StoredCounts, 'statuses' | 'latency'>]>;
 
 /** The calls to a service during some seconds, counted in two ways. */
-export type Slot = { readonly instance: Cells; readonly operation: Cells };
+export type TimeSlot = { readonly instance: Cells; readonly operation: Cells };
 
 /** Lists the slots that have begun since `fromMs`, newest first. The newest is copied, because it goes on growing. */
-export function listSlots(table: TrafficTable, { ns, service }: ServiceId, fromMs: number): Slot[] {
+export function listSlots(table: TrafficTable, { ns, service }: ServiceId, fromMs: number): TimeSlot[] {
   const [newest, ...older] = table.listSlots(ns, service).filter(({ timeMs }) => timeMs >= fromMs);
   if (!newest) return [];
 
@@ -23,8 +23,8 @@ export function listSlots(table: TrafficTable, { ns, service }: ServiceId, fromM
   return [{ instance: copy(newest.instance), operation: copy(newest.operation) }, ...older];
 }
 
-function toSlot(rows: readonly ReportRow[]): Slot {
-  const listCells = (by: keyof Slot): Cells =>
+function toSlot(rows: readonly ReportRow[]): TimeSlot {
+  const listCells = (by: keyof TimeSlot): Cells =>
     rows.flatMap(({ [by]: label, statuses, latency = [] }) =>
       label === undefined ? [] : [[label, { statuses, latency }] as const],
     );
@@ -35,7 +35,7 @@ type Start = {
   /** The wall time at which this server heard of the trial. Calls that a client has counted under an earlier frame precede it. */
   readonly sinceMs: number;
   /** The traffic figures until then, newest first. */
-  readonly slots: readonly Slot[];
+  readonly slots: readonly TimeSlot[];
   /** The trial has all instances, so the calls of each operation are theirs. */
   readonly isAlone: boolean;
   /** Some instances had a value until just now which has not been promoted. */
@@ -62,7 +62,7 @@ export class TrialPast {
   }
 
   /** Newest first. */
-  get slots(): Slot[] {
+  get slots(): TimeSlot[] {
     return [toSlot(this.#latest.filter(({ overlaps }) => !overlaps)), ...this.#start.slots];
   }
 
@@ -84,7 +84,7 @@ export class TrialPast {
   summarize(source: 'calls' | 'overlapping'): Sample[] {
     if (this.#start.isLate) return [];
 
-    const listAll = (): Slot[] =>
+    const listAll = (): TimeSlot[] =>
       source === 'calls' ? this.slots : [toSlot(this.#latest.filter(({ overlaps }) => overlaps))];
     this.#summaries[source] ??= summarizePast(listAll().map((slot) => this.#toPeriod(slot)));
     return this.#summaries[source];
@@ -98,7 +98,7 @@ export class TrialPast {
     this.#summaries = {};
   }
 
-  #toPeriod({ instance, operation }: Slot): Period {
+  #toPeriod({ instance, operation }: TimeSlot): Period {
     if (this.#start.isAlone)
       return [...operation].map(([label, counts]) => [label ?? 'other', toCounters(counts)]);
 

@@ -1,7 +1,7 @@
 /** What the server that evaluates a canary or a trial asks the others, and what they answer. */
 import type { ServiceId } from '@muster/services';
 import { type Evidence, mergeEvidence, type Sample, type Side, type Sides } from '@muster/verdicts';
-import { Counters, type Counts } from '../traffic/counters.ts';
+import { type StoredCounts, TrafficCounters } from '../traffic/counters.ts';
 
 /** A new version of a service's code. Its control is all other versions. */
 export type NewVersion = {
@@ -23,7 +23,7 @@ export type InstancesOnTrial = {
 };
 
 /** Has a server observe a candidate, and asks what it has seen. */
-export type Question = ServiceId & {
+export type EvidenceQuestion = ServiceId & {
   /** Identifies the rollout. */
   readonly id: string;
   /** Identifies its present step. Each step is evaluated by its own calls. */
@@ -44,18 +44,18 @@ export type Question = ServiceId & {
 export type SourceName = 'calls' | 'overlapping' | 'outgoing';
 
 /** What one source has seen. */
-export type Source = {
+export type SourceFindings = {
   /** The calls that can be compared, in the present step. */
   readonly evidence: Evidence;
   /** The calls to the same instances before a trial. */
   readonly past: readonly Sample[];
   /** All calls in the present phase. Here the control is all other instances. */
-  readonly totals: Sides<Counts>;
+  readonly totals: Sides<StoredCounts>;
 };
 
 type Called = readonly [instance: string, calls: number];
 
-export type Findings = Readonly<Record<SourceName, Source>> & {
+export type Findings = Readonly<Record<SourceName, SourceFindings>> & {
   /** The time for which the present phase has been observed. */
   readonly elapsedMs: number;
   /** The time since the last call was reported, or else since the rollout began. */
@@ -66,7 +66,7 @@ export type Findings = Readonly<Record<SourceName, Source>> & {
   readonly isUncounted?: boolean;
 };
 
-export const namePhase = ({ step, candidate }: Question): string =>
+export const namePhase = ({ step, candidate }: EvidenceQuestion): string =>
   `${step} ${'isTaking' in candidate && candidate.isTaking}`;
 
 /** Adds up the findings of several servers. */
@@ -89,9 +89,9 @@ function addUpCalled(parts: readonly Called[]): Called[] {
   return [...sums];
 }
 
-function mergeSources(all: readonly Source[]): Source {
-  const addTotals = (side: Side): Counts =>
-    all.reduce((total, { totals }) => total.add(totals[side]), new Counters());
+function mergeSources(all: readonly SourceFindings[]): SourceFindings {
+  const addTotals = (side: Side): StoredCounts =>
+    all.reduce((total, { totals }) => total.add(totals[side]), new TrafficCounters());
   return {
     evidence: mergeEvidence(all.map(({ evidence }) => evidence)),
     past: all.flatMap(({ past }) => past),

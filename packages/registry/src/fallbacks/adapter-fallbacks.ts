@@ -5,21 +5,21 @@
 import { getScheduler } from '@muster/admission';
 import { type Steps, waitAtMost } from '@muster/base';
 import { hostAndPort } from '@muster/contract';
-import type { Confirm, Instance, Probe } from '@muster/services';
+import type { Confirm, KnownInstance, PortProbe } from '@muster/services';
 import type { Overlay, OverlayProvider, Sources } from '../cache/overlay.ts';
 import { type ServiceState, Snapshot } from '../catalog/snapshot.ts';
 import { isSameList } from '../catalog/sorted-list.ts';
-import { Session } from '../election/session.ts';
+import { ServerSession } from '../election/session.ts';
 import type { RegistryContext } from '../store/context.ts';
 import type { Credentials } from '../store/login.ts';
 import { ExpiredInstances } from './expired-instances.ts';
 import { HostNames, RESOLVE_MS, type Resolve } from './host-names.ts';
 
 /** These functions must keep to the networks that the operator has allowed. */
-export type Network = { readonly probe: Probe; readonly confirm: Confirm; readonly resolve: Resolve };
+export type Network = { readonly probe: PortProbe; readonly confirm: Confirm; readonly resolve: Resolve };
 
 type Options = {
-  readonly probe: Probe;
+  readonly probe: PortProbe;
   readonly confirm: Confirm;
   /** Without it, host names stay as they are. */
   readonly resolve?: Resolve | undefined;
@@ -43,7 +43,7 @@ export class AdapterFallbacks implements OverlayProvider {
   readonly listeners = new Map<string, Set<() => void>>();
 
   constructor(context: RegistryContext, sources: Sources, { probe, confirm, resolve, credentials }: Options) {
-    const session = new Session(context, credentials);
+    const session = new ServerSession(context, credentials);
     this.context = context;
     this.hosts = resolve && new HostNames(resolve, context.clock);
     this.expired = new ExpiredInstances(session, sources, { probe, confirm }, (ns, service) => {
@@ -67,7 +67,7 @@ export class AdapterFallbacks implements OverlayProvider {
 
 type Parts = {
   readonly registered: Snapshot;
-  readonly suspects: readonly (readonly Instance[])[];
+  readonly suspects: readonly (readonly KnownInstance[])[];
   readonly hosts: ReadonlyMap<string, readonly string[]>;
 };
 
@@ -172,7 +172,7 @@ function* listHostNames(states: readonly ServiceState[]): Steps<string[]> {
 
 /** All users share the result, so that adapters encode a service once. */
 const merged = new WeakMap<
-  readonly Instance[],
+  readonly KnownInstance[],
   { readonly from: ServiceState | undefined; readonly state: ServiceState }
 >();
 
@@ -202,7 +202,7 @@ const NO_STATE = { instances: [], overrides: [], healthy: 0, checked: 0, isDrain
 function mergeState(
   name: string,
   from: ServiceState | undefined,
-  suspects: readonly Instance[],
+  suspects: readonly KnownInstance[],
 ): ServiceState {
   const ids = new Set(from?.instances.map(({ value }) => value.id));
   const added = suspects

@@ -7,25 +7,25 @@ import { EMPTY_BYTES, repeat, type Steps, sleep, toSpan, utf8, utf8TextOrUndefin
 import { formatEpoch, KvError, socketAddress } from '@muster/contract';
 import type { Event, WatchBatch } from '@muster/kv';
 import {
-  type Change,
   type Confirm,
   EXPIRED_KEY,
-  type Instance,
   instanceOfKey,
   isServing,
   isSuccessor,
+  type KnownInstance,
+  type PortProbe,
   PROBE_INTERVAL_MS,
-  type Probe,
   parseRoutingKey,
   REGISTRY_PREFIX,
   RetainingSource,
+  type SourceChange,
   shownInstance,
 } from '@muster/services';
 import type { Sources } from '../cache/overlay.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import { isSameList } from '../catalog/sorted-list.ts';
-import type { Session } from '../election/session.ts';
-import { type Position, Reflector } from '../reflector/reflector.ts';
+import type { ServerSession } from '../election/session.ts';
+import { Reflector, type StorePosition } from '../reflector/reflector.ts';
 import type { RoutingTable } from '../routing/routing-table.ts';
 import { decodeChange } from '../store/instances.ts';
 
@@ -35,13 +35,13 @@ type Followed = {
   readonly service: string;
   readonly retaining: RetainingSource;
   /** Passes a change of the registered instances to `retaining`. */
-  readonly emit: (change: Change) => void;
+  readonly emit: (change: SourceChange) => void;
   /** The suspects that readers get. */
-  published: readonly Instance[];
+  published: readonly KnownInstance[];
 };
 
 /** The ways to learn whether an expired instance answers, and whether it is still that instance. */
-type Checks = { readonly probe: Probe; readonly confirm: Confirm };
+type Checks = { readonly probe: PortProbe; readonly confirm: Confirm };
 
 type InstanceEvent = { readonly ns: string; readonly service: string; readonly event: Event };
 
@@ -49,10 +49,10 @@ const SUSPECTS_MAX = 100_000;
 const RETRY_MS = 1000;
 /** The results of probes are published at most this often. */
 const ANNOUNCE_MS = 50;
-const NO_CHANGE: Change = { added: [], changed: [], removed: [] };
+const NO_CHANGE: SourceChange = { added: [], changed: [], removed: [] };
 
 export class ExpiredInstances {
-  readonly #session: Session;
+  readonly #session: ServerSession;
   readonly #catalog: Catalog;
   readonly #routing: RoutingTable;
   readonly #checks: Checks;
@@ -68,7 +68,7 @@ export class ExpiredInstances {
 
   /** Follows the store from now until `close`. */
   constructor(
-    session: Session,
+    session: ServerSession,
     { catalog, routing }: Sources,
     checks: Checks,
     onChange: (ns: string, service: string) => void,
@@ -87,7 +87,7 @@ export class ExpiredInstances {
   }
 
   /** Lists the suspects of a service, or of each service for `*`. An array stays the same object while its content does. */
-  list(ns: string, service: string): (readonly Instance[])[] {
+  list(ns: string, service: string): (readonly KnownInstance[])[] {
     const services = this.#followed.get(ns);
     const selected = service === '*' ? [...(services?.values() ?? [])] : [services?.get(service)];
     return selected.flatMap((followed) => (followed?.published.length ? [followed.published] : []));
@@ -123,7 +123,7 @@ export class ExpiredInstances {
    * Returns where the watch continues. After a compaction, a wipe or a restore, the services are read anew, and keep
    * their suspects.
    */
-  async #resume(previous: Position | undefined): Promise<Position> {
+  async #resume(previous: StorePosition | undefined): Promise<StorePosition> {
     const { header } = await this.#session.range({ key: utf8(EXPIRED_KEY) });
     const epoch = formatEpoch(header);
     const revision = header.revision ?? 0;
@@ -195,16 +195,16 @@ export class ExpiredInstances {
     if (this.#closed.signal.aborted) throw new KvError('CANCELED');
     const applyRevoked = () => retaining.setRevoked(this.#routing.get({ ns, service })?.revoked);
     const unsubscribe = this.#routing.subscribe({ ns, service }, applyRevoked);
-    let emit = (_: Change): void => {};
+    let emit = (_: SourceChange): void => {};
     const source = {
       all: snapshot.states.flatMap(({ instances }) => instances.map(({ value }) => value)),
-      on(_: 'change', listener: (change: Change) => void) {
+      on(_: 'change', listener: (change: SourceChange) => void) {
         emit = listener;
         return () => {};
       },
       close: async () => unsubscribe(),
     };
-    const probe: Probe = (url, done) => {
+    const probe: PortProbe = (url, done) => {
       const check = () => void this.#dropIfTaken(followed, url);
       check();
       const stopChecks = repeat(clock, PROBE_INTERVAL_MS, check);
@@ -278,7 +278,7 @@ export class ExpiredInstances {
  * An instance in a lane must get no other calls, so it displaces the suspects at its address. `url` narrows these to the
  * suspects with that URL.
  */
-function dropAt({ retaining }: Followed, inLanes: readonly Instance[], url?: string): void {
+function dropAt({ retaining }: Followed, inLanes: readonly KnownInstance[], url?: string): void {
   if (inLanes.length === 0) return;
   const taken = new Set(inLanes.flatMap((instance) => socketAddress(instance.url ?? '') ?? []));
   for (const suspect of [...retaining.suspects])

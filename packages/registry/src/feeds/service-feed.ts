@@ -3,7 +3,7 @@ import { getScheduler, type Release } from '@muster/admission';
 import { assert, type Steps, type Timer } from '@muster/base';
 import { CALLER_RETURN_MS } from '@muster/contract';
 import { countEventBytes } from '@muster/etcd';
-import type { CallOptions, ResponseHeader, WatchHandle, WatchResponse, WatchSink } from '@muster/kv';
+import type { EtcdCallOptions, ResponseHeader, WatchHandle, WatchResponse, WatchSink } from '@muster/kv';
 import { serviceSpan } from '@muster/services';
 import { lowerBound } from '../catalog/sorted-list.ts';
 import type { RegistryContext } from '../store/context.ts';
@@ -18,7 +18,7 @@ export type FeedHost = {
   /** The bytes of changes that all feeds together may still keep. It is negative while changes that do not fit are being delivered. */
   roomBytes: number;
   /** Adds the subscriber to a feed that has the subscriber's next revision. */
-  attach(subscriber: Subscriber): void;
+  attach(subscriber: FeedSubscriber): void;
   forget(feed: ServiceFeed): void;
 };
 
@@ -32,10 +32,10 @@ const BATCHES_MAX = 16;
 const getFirstRevision = ({ batch }: Events): number => batch.events[0]?.kv.modRevision ?? 0;
 
 /** A subscriber is a position in a feed. It has no queue, so a subscriber that is behind costs nothing until it can take more. */
-export class Subscriber implements WatchHandle {
+export class FeedSubscriber implements WatchHandle {
   readonly query: CatalogQuery;
   readonly sink: WatchSink;
-  call: CallOptions;
+  call: EtcdCallOptions;
   /** Names the user or the token whose permissions apply. It is empty for a client without a token. */
   holder = '';
   /** The first revision that the subscriber has not been given. */
@@ -51,7 +51,7 @@ export class Subscriber implements WatchHandle {
   onCancel: (() => void) | undefined;
   readonly #release: Release | undefined;
 
-  constructor(query: CatalogQuery, next: number, sink: WatchSink, call: CallOptions, release?: Release) {
+  constructor(query: CatalogQuery, next: number, sink: WatchSink, call: EtcdCallOptions, release?: Release) {
     this.query = query;
     this.next = next;
     this.sink = sink;
@@ -97,10 +97,10 @@ export class ServiceFeed {
   firstRevision: number;
   readonly #startRevision: number;
   readonly #host: FeedHost;
-  readonly #subscribers = new Set<Subscriber>();
+  readonly #subscribers = new Set<FeedSubscriber>();
   #stalled = 0;
   /** The subscribers that may have a response to be sent. */
-  readonly #due = new Set<Subscriber>();
+  readonly #due = new Set<FeedSubscriber>();
   #areAllDue = false;
   #isScheduled = false;
   #isPaused = false;
@@ -111,11 +111,11 @@ export class ServiceFeed {
   readonly #batches = new Map<number, Events>();
   #timer: Timer | undefined;
   /** The subscribers that wait for progress, the number of progress responses so far, and the last progress response. */
-  readonly #asking = new Set<Subscriber>();
+  readonly #asking = new Set<FeedSubscriber>();
   #progressCount = 0;
   #progress: WatchResponse | undefined;
 
-  constructor(host: FeedHost, { key, query, next, call }: Subscriber) {
+  constructor(host: FeedHost, { key, query, next, call }: FeedSubscriber) {
     this.key = key;
     this.#host = host;
     this.firstRevision = this.#startRevision = next;
@@ -131,12 +131,12 @@ export class ServiceFeed {
     return this.#header;
   }
 
-  hasDelivered({ next }: Subscriber): boolean {
+  hasDelivered({ next }: FeedSubscriber): boolean {
     return next > this.#lastChange;
   }
 
   /** Returns the subscriber's next revision, skipping the revisions that have not changed the service. */
-  findNextRevision({ next }: Subscriber): number {
+  findNextRevision({ next }: FeedSubscriber): number {
     if (next < this.firstRevision) return next;
     const entry = this.#log[this.#findEntry(next)];
     return Math.max(next, entry ? getFirstRevision(entry.response) : this.handle.nextRevision);
@@ -146,7 +146,7 @@ export class ServiceFeed {
     return lowerBound(this.#log, ({ response }) => response.batch.lastRevision < revision);
   }
 
-  add(subscriber: Subscriber): void {
+  add(subscriber: FeedSubscriber): void {
     assert(subscriber.next >= this.firstRevision, 'a subscriber joins a feed that lacks changes for it');
     subscriber.feed = this;
     this.#subscribers.add(subscriber);
@@ -155,7 +155,7 @@ export class ServiceFeed {
     this.#schedule(subscriber);
   }
 
-  remove(subscriber: Subscriber): void {
+  remove(subscriber: FeedSubscriber): void {
     subscriber.feed = undefined;
     for (const set of [this.#subscribers, this.#due, this.#asking]) set.delete(subscriber);
     if (subscriber.isStalled) this.#stalled--;
@@ -165,7 +165,7 @@ export class ServiceFeed {
     this.#trim(() => true);
   }
 
-  resume(subscriber: Subscriber): void {
+  resume(subscriber: FeedSubscriber): void {
     if (!subscriber.isStalled) return;
     subscriber.isStalled = false;
     this.#stalled--;
@@ -173,7 +173,7 @@ export class ServiceFeed {
   }
 
   /** Asks the store for progress. A response that is already under way may be older than this request, so only the following response counts. */
-  requestProgress(subscriber: Subscriber): void {
+  requestProgress(subscriber: FeedSubscriber): void {
     subscriber.awaitedProgress = this.#progressCount + (this.#asking.size > 0 ? 2 : 1);
     this.#asking.add(subscriber);
     this.handle.requestProgress();
@@ -221,14 +221,14 @@ export class ServiceFeed {
     }
   }
 
-  #move(subscriber: Subscriber): void {
+  #move(subscriber: FeedSubscriber): void {
     if (subscriber.isClosed) return;
     this.remove(subscriber);
     this.#host.attach(subscriber);
   }
 
   /** Schedules a delivery. Changes that arrive in one iteration of the event loop are delivered together. */
-  #schedule(subscriber?: Subscriber): void {
+  #schedule(subscriber?: FeedSubscriber): void {
     if (subscriber) this.#due.add(subscriber);
     if (this.#isScheduled) return;
     this.#isScheduled = true;
@@ -256,7 +256,7 @@ export class ServiceFeed {
   }
 
   /** Sends one response, and leaves the subscriber due if there may be another response. */
-  #serve(subscriber: Subscriber): void {
+  #serve(subscriber: FeedSubscriber): void {
     const { next, awaitedProgress } = subscriber;
     if (next < this.firstRevision) return this.#move(subscriber);
     let response: WatchResponse | undefined;

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { Prng, utf8 } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
-import type { CallOptions, EtcdApi, WatchResponse } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions, WatchResponse } from '@muster/kv';
 import { StoreApi } from '../../../kv/test/store-api.ts';
 import { remote } from '../../test/remote.ts';
 import { FEED_LIMITS, type FeedLimits, ServiceFeeds } from './service-feeds.ts';
@@ -33,7 +33,7 @@ function setup(limits: Partial<FeedLimits> = {}, isRemote = false) {
   const pass = async (steps = 10, ms = 1) => {
     for (let i = 0; i < steps; i++) await new Promise(setImmediate).then(() => clock.advance(ms));
   };
-  const subscribe = (from: number, call: CallOptions = {}, take = (): boolean | 'later' => true) => {
+  const subscribe = (from: number, call: EtcdCallOptions = {}, take = (): boolean | 'later' => true) => {
     const seen = { from, revisions: [] as number[], others: [] as WatchResponse[] };
     const sink = (response: WatchResponse) => {
       if (response.type !== 'events') return seen.others.push(response) > 0;

@@ -1,10 +1,10 @@
 /** Lets all subscribers of a service share one watch of the store. */
 import { getClientAddress, LIMITS, Limiter } from '@muster/admission';
 import { ERRORS, isScopedToken, KvError } from '@muster/contract';
-import { type CallOptions, type WatchHandle, type WatchSink, watchReason } from '@muster/kv';
+import { type EtcdCallOptions, type WatchHandle, type WatchSink, watchReason } from '@muster/kv';
 import type { RegistryContext } from '../store/context.ts';
 import { type CatalogQuery, checkAccess } from '../store/instances.ts';
-import { type FeedHost, ServiceFeed, Subscriber } from './service-feed.ts';
+import { type FeedHost, FeedSubscriber, ServiceFeed } from './service-feed.ts';
 
 export type FeedLimits = {
   /** The limit on subscriptions to services, over all sockets and streams. */
@@ -42,16 +42,16 @@ export class ServiceFeeds implements FeedHost {
   }
 
   /** See `Registry.watch`. */
-  watch(query: CatalogQuery, startRevision: number, sink: WatchSink, call: CallOptions): WatchHandle {
+  watch(query: CatalogQuery, startRevision: number, sink: WatchSink, call: EtcdCallOptions): WatchHandle {
     const release = this.#limiter.tryAcquire(getClientAddress(call));
-    const subscriber = new Subscriber(query, startRevision, sink, call, release);
+    const subscriber = new FeedSubscriber(query, startRevision, sink, call, release);
     if (!release) this.context.clock.defer(() => refuse(subscriber, ERRORS.TOO_MANY_REQUESTS.text));
     else if (call.token === undefined && this.#isKnown(subscriber)) this.attach(subscriber);
     else this.#admit(subscriber).catch((error) => refuseWith(subscriber, error));
     return subscriber;
   }
 
-  attach(subscriber: Subscriber): void {
+  attach(subscriber: FeedSubscriber): void {
     let feed = this.#find(subscriber);
     if (!feed) {
       const feeds = this.#joinable.get(subscriber.key) ?? [];
@@ -74,7 +74,7 @@ export class ServiceFeeds implements FeedHost {
     this.#joinable.clear();
   }
 
-  #find({ key, next }: Subscriber): ServiceFeed | undefined {
+  #find({ key, next }: FeedSubscriber): ServiceFeed | undefined {
     return this.#joinable.get(key)?.find(({ firstRevision }) => firstRevision <= next);
   }
 
@@ -83,16 +83,16 @@ export class ServiceFeeds implements FeedHost {
    * its lack of an epoch: etcd keeps a watch open when authentication is enabled. The `created` response also needs the store's
    * revision, of which the feed of a remote store may not have heard.
    */
-  #isKnown(subscriber: Subscriber): boolean {
+  #isKnown(subscriber: FeedSubscriber): boolean {
     const header = this.#find(subscriber)?.header;
     if (subscriber.next === 0 || header === undefined) return subscriber.next > 0;
     return header.epoch !== undefined && (header.revision ?? 0) + 1 >= subscriber.next;
   }
 
   /** Checks the subscriber's token, which may have ended since it opened a feed. A member also tells the token's user. */
-  async #admit(subscriber: Subscriber): Promise<void> {
+  async #admit(subscriber: FeedSubscriber): Promise<void> {
     const { query, call } = subscriber;
-    const login: NonNullable<CallOptions['login']> = { isProven: false };
+    const login: NonNullable<EtcdCallOptions['login']> = { isProven: false };
     const asking = { ...call, login, timeoutMs: CHECK_TIMEOUT_MS };
     const { header } = await checkAccess(this.context.api, { ...query, serializable: true }, asking);
     if (subscriber.isClosed) return;
@@ -109,7 +109,7 @@ export class ServiceFeeds implements FeedHost {
   }
 }
 
-function refuse(subscriber: Subscriber, reason: string, detail?: string): void {
+function refuse(subscriber: FeedSubscriber, reason: string, detail?: string): void {
   subscriber.end({
     type: 'canceled',
     header: NO_HEADER,
@@ -119,5 +119,5 @@ function refuse(subscriber: Subscriber, reason: string, detail?: string): void {
   });
 }
 
-const refuseWith = (subscriber: Subscriber, error: unknown): void =>
+const refuseWith = (subscriber: FeedSubscriber, error: unknown): void =>
   refuse(subscriber, watchReason(error), KvError.from(error).detail);

@@ -12,8 +12,8 @@ import {
   parseIndexKey,
   REGISTRY_PREFIX,
 } from '@muster/services';
-import type { Session } from '../election/session.ts';
-import { listKeys, type Position, Reflector } from '../reflector/reflector.ts';
+import type { ServerSession } from '../election/session.ts';
+import { listKeys, Reflector, type StorePosition } from '../reflector/reflector.ts';
 
 const READS_AT_A_TIME = 32;
 
@@ -25,13 +25,13 @@ type IndexEntry = { readonly name: InstanceId; revision: number };
 export class CheckedInstances {
   readonly #reflector: Reflector;
   readonly #signal: AbortSignal;
-  readonly #session: Session;
+  readonly #session: ServerSession;
   readonly #listener: Listener;
   /** The entries of the index, by the instance's key. */
   #indexed = new Map<string, IndexEntry>();
 
   /** Follows the store until the signal fires. */
-  constructor(session: Session, listener: Listener, signal: AbortSignal) {
+  constructor(session: ServerSession, listener: Listener, signal: AbortSignal) {
     this.#signal = signal;
     this.#session = session;
     this.#listener = listener;
@@ -48,7 +48,7 @@ export class CheckedInstances {
     return this.#reflector.revision;
   }
 
-  async #load(): Promise<Position> {
+  async #load(): Promise<StorePosition> {
     const listed = await listKeys(this.#session, { span: toSpan(CHECK_INDEX_PREFIX), keysOnly: true });
     const found = new Map<string, IndexEntry>();
     for (const name of listed.kvs.flatMap(({ key }) => parseIndexKey(key) ?? []))

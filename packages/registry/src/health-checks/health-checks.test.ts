@@ -17,13 +17,13 @@ import {
 import { stressTest } from '../../../../test/support/stress.ts';
 import { StoreApi } from '../../../kv/test/store-api.ts';
 import { Registry } from '../registry.ts';
-import { HealthChecks, type Probe, type ProbeResult } from './health-checks.ts';
+import { HealthChecks, type HealthProbe, type HealthProbeResult } from './health-checks.ts';
 
 const CANDIDATES = { key: utf8(`${PROBER_ELECTION}/`), rangeEnd: utf8(`${PROBER_ELECTION}0`) };
-const PASS: ProbeResult = { health: 'passing', reason: 'connected' };
-const FAIL: ProbeResult = { health: 'critical', reason: 'refused' };
-const BUSY: ProbeResult = { health: 'warning', reason: 'status 429' };
-const BARRED: ProbeResult = { health: 'unknown', reason: 'not probed' };
+const PASS: HealthProbeResult = { health: 'passing', reason: 'connected' };
+const FAIL: HealthProbeResult = { health: 'critical', reason: 'refused' };
+const BUSY: HealthProbeResult = { health: 'warning', reason: 'status 429' };
+const BARRED: HealthProbeResult = { health: 'unknown', reason: 'not probed' };
 
 /** A clock whose process can be stalled: time passes, and the timers fire only afterwards. */
 class StallingClock extends ManualClock {
@@ -57,7 +57,7 @@ function setup(t: TestContext) {
     const [kv] = (await store.range({ key: instanceKey(toName(id, ns)) })).kvs;
     return decodeInstance(kv ?? assert.fail('not registered'), ns) ?? assert.fail();
   };
-  const start = (name: string, probe: Probe, changes: Partial<EtcdApi> = {}) => {
+  const start = (name: string, probe: HealthProbe, changes: Partial<EtcdApi> = {}) => {
     const get = (_: unknown, method: keyof EtcdApi) =>
       changes[method] ?? (store as EtcdApi)[method]?.bind(store);
     const api = new Proxy({}, { get }) as EtcdApi;
@@ -68,10 +68,10 @@ function setup(t: TestContext) {
   const revision = async () => (await store.range(CANDIDATES)).header.revision ?? 0;
   /** Registers `a`, and returns a function that feeds it results and lists its health after each. */
   const scripted = async (put?: InstancePut) => {
-    const waiting: ((result: ProbeResult) => void)[] = [];
+    const waiting: ((result: HealthProbeResult) => void)[] = [];
     await register('a', put);
     start('one', () => new Promise((resolve) => waiting.push(resolve)));
-    return async (...results: ProbeResult[]) => {
+    return async (...results: HealthProbeResult[]) => {
       const seen: string[] = [];
       for (const result of results) {
         for (let i = 0; waiting.length === 0; i++) await (i < 100 ? run(250, 250) : assert.fail('no probe'));

@@ -4,22 +4,22 @@ import { onAbort, waitAtMost } from '@muster/base';
 import type { Compare } from '@muster/kv';
 import { PROBER_ELECTION } from '@muster/services';
 import { campaign } from '../election/election.ts';
-import { Session } from '../election/session.ts';
+import { ServerSession } from '../election/session.ts';
 import type { SecretKeys } from '../secrets/secret-keys.ts';
 import type { RegistryContext } from '../store/context.ts';
 import type { Credentials } from '../store/login.ts';
 import { CheckedInstances } from './checked-instances.ts';
 import { withHeaders } from './headers.ts';
-import { createExaminer, type Probe, Prober } from './prober.ts';
+import { createExaminer, type HealthProbe, Prober } from './prober.ts';
 import { answerQuestions } from './second-opinions.ts';
 
-export type { Probe, ProbeRequest } from './prober.ts';
-export type { ProbeResult } from './results.ts';
+export type { HealthProbe, ProbeRequest } from './prober.ts';
+export type { HealthProbeResult } from './results.ts';
 
 type Options = {
   /** Names this server in the prober's key. */
   readonly name: string;
-  readonly probe: Probe;
+  readonly probe: HealthProbe;
   /** Decrypts the headers of checks. */
   readonly secretKeys: SecretKeys;
   /** A stand-alone gateway needs these if the cluster has users. */
@@ -30,14 +30,14 @@ const CLOSE_MS = 1500;
 
 /** Stands for election from its construction until `close`, and runs all checks while it is elected. */
 export class HealthChecks {
-  readonly #session: Session;
+  readonly #session: ServerSession;
   readonly #options: Options;
   readonly #closed = new AbortController();
   readonly #ended: Promise<void>;
   #prober: Prober | undefined;
 
   constructor(context: RegistryContext, options: Options) {
-    this.#session = new Session(context, options.credentials);
+    this.#session = new ServerSession(context, options.credentials);
     this.#options = { ...options, probe: withHeaders(this.#session, options.secretKeys, options.probe) };
     const { signal } = this.#closed;
     const candidate = {

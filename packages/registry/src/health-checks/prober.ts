@@ -11,14 +11,14 @@ import {
   type StoredInstance,
   toSecretsKey,
 } from '@muster/services';
-import type { Session } from '../election/session.ts';
-import { type Destination, findDestination } from '../store/check-secrets.ts';
+import type { ServerSession } from '../election/session.ts';
+import { type CheckDestination, findDestination } from '../store/check-secrets.ts';
 import { updateDocument } from '../store/instances.ts';
-import { type ProbeResult, Results } from './results.ts';
-import { type Examine, type Question, SecondOpinions } from './second-opinions.ts';
+import { type HealthProbeResult, Results } from './results.ts';
+import { type Examine, type OpinionRequest, SecondOpinions } from './second-opinions.ts';
 import { Stalls } from './stalls.ts';
 
-export type ProbeRequest = Omit<Destination, 'check'> & {
+export type ProbeRequest = Omit<CheckDestination, 'check'> & {
   readonly timeoutMs: number;
   readonly check: StoredCheck;
   /** The key with the values of the check's headers, if it has any. */
@@ -26,7 +26,7 @@ export type ProbeRequest = Omit<Destination, 'check'> & {
 };
 
 /** Makes one probe. It must not reject, and must end by itself. */
-export type Probe = (request: ProbeRequest) => Promise<ProbeResult>;
+export type HealthProbe = (request: ProbeRequest) => Promise<HealthProbeResult>;
 
 /** New checks start at least this far apart. */
 const START_GAP_MS = 1;
@@ -35,7 +35,10 @@ const STARTING_PAUSE_MS = 500;
 /** A failure does not count if this process was stalled for more than this part of the timeout. */
 const STALLED_PART = 0.25;
 const WRITE_ATTEMPTS = 3;
-const NO_PORT: ProbeResult = { health: 'unknown', reason: 'not probed: the instance has no host and port' };
+const NO_PORT: HealthProbeResult = {
+  health: 'unknown',
+  reason: 'not probed: the instance has no host and port',
+};
 
 /** The check that an instance's document declares. Declarations with equal `signature`s lead to equal probes. */
 type Declaration = {
@@ -57,12 +60,12 @@ type RunningCheck = Omit<Declaration, 'verdict'> & {
   aborted: boolean;
   /** The number of this server's own probes that have failed in a row. */
   failed: number;
-  question?: Question | undefined;
+  question?: OpinionRequest | undefined;
 };
 
 export class Prober {
-  readonly #session: Session;
-  readonly #probe: Probe;
+  readonly #session: ServerSession;
+  readonly #probe: HealthProbe;
   readonly #fence: readonly Compare[];
   /** Limits the concurrent probes. A check has at most one probe in the limiter, which bounds the limiter's queue. */
   readonly #limiter: Limiter;
@@ -72,7 +75,7 @@ export class Prober {
   #lastStartMs = 0;
   #isClosed = false;
 
-  constructor(session: Session, probe: Probe, fence: readonly Compare[], lease: bigint) {
+  constructor(session: ServerSession, probe: HealthProbe, fence: readonly Compare[], lease: bigint) {
     this.#session = session;
     this.#probe = probe;
     this.#fence = fence;
@@ -184,7 +187,7 @@ export class Prober {
   }
 
   /** Returns the result that counts. Once enough probes have failed to decide, other servers probe too, and a better result of theirs counts. */
-  async #confirm(running: RunningCheck, own: ProbeResult): Promise<ProbeResult> {
+  async #confirm(running: RunningCheck, own: HealthProbeResult): Promise<HealthProbeResult> {
     const { name, request, check } = running;
     running.failed = own.health === 'critical' ? running.failed + 1 : 0;
     if (running.failed === 0) this.#withdraw(running);
@@ -228,7 +231,7 @@ export class Prober {
 }
 
 /** Returns a function that probes an instance for a second opinion. It takes only the name from the request, and reads the check from the store. */
-export function createExaminer(session: Session, probe: Probe): Examine {
+export function createExaminer(session: ServerSession, probe: HealthProbe): Examine {
   const { clock } = session.context;
   const limiter = new Limiter(LIMITS.healthProbes, clock);
   return (name) =>

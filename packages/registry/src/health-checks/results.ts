@@ -3,7 +3,7 @@ import type { InstanceHealth, Verdict } from '@muster/contract';
 import type { StoredCheck } from '@muster/services';
 
 /** The result of one probe. `unknown` means that the probe could not be made. */
-export type ProbeResult = { readonly health: InstanceHealth; readonly reason: string };
+export type HealthProbeResult = { readonly health: InstanceHealth; readonly reason: string };
 
 const SEVERITY: Readonly<Record<InstanceHealth, number>> = {
   passing: 0,
@@ -18,12 +18,12 @@ const NEW_REASON_EVERY_MS = 600_000;
 export class Results {
   #count = 0;
   /** The counted result whose health is nearest to the verdict. */
-  #nearest: ProbeResult | undefined;
+  #nearest: HealthProbeResult | undefined;
   #rewordedAtMs = Number.NEGATIVE_INFINITY;
 
   /** Counts a result, and returns the verdict to store, if any. Call `stored` once the verdict is stored. */
   add(
-    found: ProbeResult,
+    found: HealthProbeResult,
     check: StoredCheck,
     verdict: Verdict | undefined,
     nowMs: number,
@@ -31,10 +31,13 @@ export class Results {
     // A critical instance stays critical if it cannot be probed.
     const staysCritical =
       found.health === 'unknown' && (!verdict?.hasPassed || verdict.health === 'critical');
-    const result: ProbeResult = { health: staysCritical ? 'critical' : found.health, reason: found.reason };
+    const result: HealthProbeResult = {
+      health: staysCritical ? 'critical' : found.health,
+      reason: found.reason,
+    };
     if (!verdict || (!verdict.hasPassed && result.health !== 'critical'))
       return { ...result, hasPassed: result.health !== 'critical' };
-    const compareSeverity = ({ health }: ProbeResult) => SEVERITY[health] - SEVERITY[verdict.health];
+    const compareSeverity = ({ health }: HealthProbeResult) => SEVERITY[health] - SEVERITY[verdict.health];
     const change = compareSeverity(result);
     const last = this.#nearest;
     const continues =

@@ -7,9 +7,9 @@ import { EMPTY_BYTES, sleep, toSpan, utf8, utf8Text } from '@muster/base';
 import { ifModRevision } from '@muster/contract';
 import type { KeyValue, RequestOp } from '@muster/kv';
 import { type InstanceId, OPINIONS_PREFIX, PROBER_ELECTION } from '@muster/services';
-import type { Session } from '../election/session.ts';
+import type { ServerSession } from '../election/session.ts';
 import { listKeys, Reflector } from '../reflector/reflector.ts';
-import type { ProbeResult } from './results.ts';
+import type { HealthProbeResult } from './results.ts';
 
 /** The other candidates get this long to answer, besides the time for their probe. */
 const ANSWER_MS = 1000;
@@ -18,7 +18,7 @@ const RETRY_MS = 1000;
 const QUESTION = new RegExp(`^${OPINIONS_PREFIX}([^/]+)/([^/]+)/([^/]+)/$`);
 
 /** A question that has been written at `revision`. */
-export type Question = { readonly revision: number; readonly untilMs: number };
+export type OpinionRequest = { readonly revision: number; readonly untilMs: number };
 
 /** Returns the key of a question, which is also the prefix of the question's answers. */
 const toQuestionKey = ({ ns, service, id }: InstanceId): string =>
@@ -26,17 +26,17 @@ const toQuestionKey = ({ ns, service, id }: InstanceId): string =>
 
 /** Asks questions and reads their answers for the elected prober. All methods reject if the store does not answer. */
 export class SecondOpinions {
-  readonly #session: Session;
+  readonly #session: ServerSession;
   readonly #lease: bigint;
 
   /** `lease` is the lease of this server's candidacy. */
-  constructor(session: Session, lease: bigint) {
+  constructor(session: ServerSession, lease: bigint) {
     this.#session = session;
     this.#lease = lease;
   }
 
   /** Writes a question about an instance. Resolves with `undefined` if there is no other candidate to ask. */
-  async ask(name: InstanceId, timeoutMs: number): Promise<Question | undefined> {
+  async ask(name: InstanceId, timeoutMs: number): Promise<OpinionRequest | undefined> {
     const { api, clock } = this.#session.context;
     if ((await this.#countOthers()) === 0) return undefined;
     const put = { key: utf8(toQuestionKey(name)), value: EMPTY_BYTES, lease: this.#lease };
@@ -45,12 +45,15 @@ export class SecondOpinions {
   }
 
   /** Resolves with the result of a server that finds the instance well, unless another server agrees with the prober. */
-  async findDissent(name: InstanceId, { revision, untilMs }: Question): Promise<ProbeResult | undefined> {
+  async findDissent(
+    name: InstanceId,
+    { revision, untilMs }: OpinionRequest,
+  ): Promise<HealthProbeResult | undefined> {
     const { clock } = this.#session.context;
     const request = { ...toSpan(toQuestionKey(name)), minModRevision: revision + 1 };
     for (let pauseMs = FIRST_POLL_MS; ; pauseMs *= 2) {
       const { kvs } = await this.#session.range(request);
-      const answers = kvs.map(({ value }) => JSON.parse(utf8Text(value)) as ProbeResult);
+      const answers = kvs.map(({ value }) => JSON.parse(utf8Text(value)) as HealthProbeResult);
       if (answers.some(({ health }) => health === 'critical')) return undefined;
       const dissent = answers.find(({ health }) => health !== 'unknown');
       const leftMs = untilMs - clock.nowMs();
@@ -76,11 +79,11 @@ export class SecondOpinions {
 /** Probes an instance once, and says when to probe it again. The function may reject. */
 export type Examine = (
   name: InstanceId,
-) => Promise<{ readonly result: ProbeResult; readonly intervalMs: number } | undefined>;
+) => Promise<{ readonly result: HealthProbeResult; readonly intervalMs: number } | undefined>;
 
 /** Answers the questions of other servers until the signal fires. */
 export function answerQuestions(
-  session: Session,
+  session: ServerSession,
   lease: bigint,
   examine: Examine,
   signal: AbortSignal,
@@ -122,7 +125,7 @@ export function answerQuestions(
 }
 
 async function keepAnswering(
-  session: Session,
+  session: ServerSession,
   { question, lease }: { readonly question: KeyValue; readonly lease: bigint },
   examine: () => ReturnType<Examine>,
   withdrawn: AbortSignal,
@@ -130,7 +133,7 @@ async function keepAnswering(
   const { clock } = session.context;
   const key = utf8(`${utf8Text(question.key)}${lease.toString(16)}`);
   const compare = [ifModRevision(question.key, question.modRevision)];
-  let told: ProbeResult['health'] | undefined;
+  let told: HealthProbeResult['health'] | undefined;
   while (!withdrawn.aborted) {
     let pauseMs = RETRY_MS;
     try {

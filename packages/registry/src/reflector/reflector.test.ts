@@ -5,7 +5,7 @@ import { Prng, toSpan, utf8, utf8Text } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
 import { StoreApi } from '../../../kv/test/store-api.ts';
-import { Session } from '../election/session.ts';
+import { ServerSession } from '../election/session.ts';
 import { listKeys, Reflector } from './reflector.ts';
 
 /** Starts a reflector of `p/` on a store that holds `p/a` at revision 2. `steps` records each call of a hook. */
@@ -15,7 +15,7 @@ async function start(t: TestContext) {
   const steps: string[] = [];
   const warn = (_: object, message: string) => void steps.push(`warn ${message}`);
   const log = { debug() {}, info() {}, warn };
-  const session = new Session({ api, clock, prng: new Prng(1), log }, undefined, 'log in');
+  const session = new ServerSession({ api, clock, prng: new Prng(1), log }, undefined, 'log in');
   /** A list or a batch does not finish before the promise that is set here. */
   const held: { list?: Promise<void>; apply?: Promise<void> } = {};
   const span = toSpan('p/');

@@ -5,23 +5,30 @@
 import { getScheduler } from '@muster/admission';
 import { onAbort } from '@muster/base';
 import { formatEpoch, KvError } from '@muster/contract';
-import type { CallOptions, KeyValue, WatchBatch, WatchHandle, WatchRequest, WatchResponse } from '@muster/kv';
+import type {
+  EtcdCallOptions,
+  KeyValue,
+  WatchBatch,
+  WatchHandle,
+  WatchRequest,
+  WatchResponse,
+} from '@muster/kv';
 import { SCAN_LIMITS, scan, startingOver, toCancelError } from '@muster/store-access';
-import type { Session } from '../election/session.ts';
+import type { ServerSession } from '../election/session.ts';
 
 /** A revision of one store. Revisions of different epochs are unrelated. */
-export type Position = { readonly epoch: string; readonly revision: number };
+export type StorePosition = { readonly epoch: string; readonly revision: number };
 
 type ReflectorOptions = {
   /** The keys to watch. */
   readonly request: Pick<WatchRequest, 'key' | 'rangeEnd' | 'prevKv'>;
   /** Returns call options for the watch, in addition to the session's. */
-  readonly getCallOptions?: () => CallOptions;
+  readonly getCallOptions?: () => EtcdCallOptions;
   /**
    * Loads the copy, and resolves with the position after which the watch begins. `previous` is the position that the last
    * watch has reached, unless there was no watch, or a compaction or a new epoch has ended it.
    */
-  readonly list: (previous: Position | undefined) => Promise<Position>;
+  readonly list: (previous: StorePosition | undefined) => Promise<StorePosition>;
   /** Applies whole revisions to the copy. If it returns a promise, the watch pauses until the promise resolves. */
   readonly apply: (batch: WatchBatch) => Promise<unknown> | undefined;
   /** Called when a watch has been opened, and whenever `revision` may have advanced. */
@@ -39,7 +46,7 @@ export class Reflector {
   epoch = '';
   /** Whether the copy may hold only a part of a batch. */
   isApplying = false;
-  readonly #session: Session;
+  readonly #session: ServerSession;
   readonly #options: ReflectorOptions;
   #appliedRevision = 0;
   #canResume = false;
@@ -47,7 +54,7 @@ export class Reflector {
   #ended = Promise.withResolvers<KvError | undefined>();
   #advanced: PromiseWithResolvers<void> | undefined;
 
-  constructor(session: Session, options: ReflectorOptions) {
+  constructor(session: ServerSession, options: ReflectorOptions) {
     this.#session = session;
     this.#options = options;
   }
@@ -68,7 +75,7 @@ export class Reflector {
 
   /**
    * Follows the prefix until the signal fires, and never rejects. After a compaction or a new epoch the reflector starts over
-   * at once. After another failure it pauses as `Session.repeat` does, which logs lasting failures with `message`.
+   * at once. After another failure it pauses as `ServerSession.repeat` does, which logs lasting failures with `message`.
    */
   run(message: string, signal: AbortSignal): Promise<void> {
     return this.#session.repeat(message, signal, async () => {
@@ -173,10 +180,10 @@ export class Reflector {
  * READ_OVERTAKEN if compactions overtake every attempt.
  */
 export function listKeys(
-  session: Session,
+  session: ServerSession,
   options: Parameters<typeof scan>[1],
   timeoutMs?: number,
-): Promise<Position & { readonly kvs: readonly KeyValue[] }> {
+): Promise<StorePosition & { readonly kvs: readonly KeyValue[] }> {
   const { api, clock } = session.context;
   return startingOver(SCAN_LIMITS, (sample) =>
     session.call(async (call) => {

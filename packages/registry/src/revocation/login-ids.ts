@@ -1,7 +1,7 @@
 /** Writes into each instance's document which login has registered it. A layer around `EtcdApi` covers direct writes. */
 import { utf8Text } from '@muster/base';
 import { unless } from '@muster/contract';
-import type { CallOptions, EtcdApi, PutRequest, RequestOp, TxnRequest } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions, PutRequest, RequestOp, TxnRequest } from '@muster/kv';
 import {
   decodeStored,
   instanceOfKey,
@@ -10,7 +10,7 @@ import {
   type StoredInstance,
   withMembers,
 } from '@muster/services';
-import type { Registrant } from '../routing/revocation-table.ts';
+import type { RegisteringLogin } from '../routing/revocation-table.ts';
 import { findAuthor, isAt } from '../store/instances.ts';
 import { type Registrants, type Revocations, toLoginId } from './revocations.ts';
 
@@ -23,7 +23,7 @@ export type LoginOptions = {
 };
 
 /** Whether this server is the one to name the login of a call. */
-export const namesLogin = ({ registrants }: LoginOptions, call: CallOptions): boolean =>
+export const namesLogin = ({ registrants }: LoginOptions, call: EtcdCallOptions): boolean =>
   !call.internal && registrants.covers(call);
 
 /** Returns the writes that set the `loginId` of an instance, whatever its writer claims. */
@@ -57,22 +57,22 @@ function putsInstance({ success, failure }: TxnRequest): boolean {
 /** The login of one request that writes instances. */
 export class RequestLogin {
   readonly #options: LoginOptions;
-  readonly #call: CallOptions;
+  readonly #call: EtcdCallOptions;
   /** These logins are recorded once the store has shown that the request is permitted. */
   readonly #unconfirmed: Parameters<LoginOptions['noteLogin']>[] = [];
 
-  constructor(options: LoginOptions, call: CallOptions) {
+  constructor(options: LoginOptions, call: EtcdCallOptions) {
     this.#options = options;
     this.#call = call;
   }
 
   /** Resolves with `undefined` if the request has no login. `isLeased` is false for a permanent instance. */
-  identify(isLeased: boolean): Promise<Registrant | undefined> {
+  identify(isLeased: boolean): Promise<RegisteringLogin | undefined> {
     return this.#options.registrants.identify(this.#call, isLeased);
   }
 
   /** Call this before the login registers the instance under `key`, and pass the write to `finish`. */
-  async record(service: ServiceId, key: Uint8Array, registrant: Registrant): Promise<void> {
+  async record(service: ServiceId, key: Uint8Array, registrant: RegisteringLogin): Promise<void> {
     const { registrants, noteLogin } = this.#options;
     // The record comes first if it can, because a write may take effect although its call fails.
     if (registrants.mayWrite(registrant, key)) await noteLogin(service, registrant);
@@ -90,9 +90,9 @@ export class RequestLogin {
 class InstanceWrite {
   readonly login: RequestLogin;
   readonly #api: EtcdApi;
-  readonly #call: CallOptions;
+  readonly #call: EtcdCallOptions;
 
-  constructor(api: EtcdApi, options: LoginOptions, call: CallOptions) {
+  constructor(api: EtcdApi, options: LoginOptions, call: EtcdCallOptions) {
     this.login = new RequestLogin(options, call);
     this.#api = api;
     this.#call = call;

@@ -3,26 +3,26 @@ import { hash } from 'node:crypto';
 import { Limiter } from '@muster/admission';
 import { EMPTY_BYTES, setRecent, sleep, utf8, utf8Text } from '@muster/base';
 import { ifModRevision, KvError } from '@muster/contract';
-import type { CallOptions, KeyValue, RequestOp } from '@muster/kv';
+import type { EtcdCallOptions, KeyValue, RequestOp } from '@muster/kv';
 import { decodeStored, type InstanceId, type ServiceId, serviceSpan, withMembers } from '@muster/services';
 import type { StoreContext } from '@muster/store-access';
-import type { Session } from '../election/session.ts';
+import type { ServerSession } from '../election/session.ts';
 import { listKeys } from '../reflector/reflector.ts';
-import { type Registrant, type RevocationRecord, toRecordKey } from '../routing/revocation-table.ts';
+import { type RegisteringLogin, type RevocationRecord, toRecordKey } from '../routing/revocation-table.ts';
 import type { RoutingTable } from '../routing/routing-table.ts';
 
 /** What a server knows of logins. */
 export type Registrants = {
   /** Whether this server is the one to name the login of a call. Every write asks, so it must be quick. */
-  covers(call: CallOptions): boolean;
+  covers(call: EtcdCallOptions): boolean;
   /** Resolves with the login of a call, or with `undefined` if it has none. `isLeased` is false for a permanent instance. */
-  identify(call: CallOptions, isLeased: boolean): Promise<Registrant | undefined>;
+  identify(call: EtcdCallOptions, isLeased: boolean): Promise<RegisteringLogin | undefined>;
   /** Whether the login is known to have the permission to write a key. */
-  mayWrite(registrant: Registrant, key: Uint8Array): boolean;
+  mayWrite(registrant: RegisteringLogin, key: Uint8Array): boolean;
   /** Whether the user, the key or a rule is gone, as far as this server knows. */
-  hasEnded(registrant: Registrant): boolean;
+  hasEnded(registrant: RegisteringLogin): boolean;
   /** Resolves when `hasEnded` covers all changes so far. */
-  refresh(call: CallOptions): Promise<unknown>;
+  refresh(call: EtcdCallOptions): Promise<unknown>;
 };
 
 type Test = (record: RevocationRecord) => boolean;
@@ -48,7 +48,7 @@ const DOWN = {
 /** A registration asks for its login's id twice, and the next one often has the same login. */
 let lastLogin = { text: '', id: '' };
 
-export function toLoginId({ user, ids }: Registrant): string {
+export function toLoginId({ user, ids }: RegisteringLogin): string {
   const text = JSON.stringify([user, ids]);
   if (text !== lastLogin.text) lastLogin = { text, id: hash('sha256', text).slice(0, 16) };
   return lastLogin.id;
@@ -56,7 +56,7 @@ export function toLoginId({ user, ids }: Registrant): string {
 
 export class Revocations {
   readonly #context: StoreContext;
-  readonly #session: Session;
+  readonly #session: ServerSession;
   readonly #table: RoutingTable;
   /** The records of logins that the store does not have yet, by their keys. */
   readonly #unsaved = new Map<string, RevocationRecord>();
@@ -65,14 +65,14 @@ export class Revocations {
   /** Its queue has at most one entry for each of those records. */
   readonly #services = new Limiter({ concurrency: SERVICES_AT_A_TIME });
 
-  constructor(context: StoreContext, session: Session, table: RoutingTable) {
+  constructor(context: StoreContext, session: ServerSession, table: RoutingTable) {
     this.#context = context;
     this.#session = session;
     this.#table = table;
   }
 
   /** Records that a login has registered in a service. It never rejects, because `run` repeats a write that has failed. */
-  async noteLogin({ ns, service }: ServiceId, registrant: Registrant): Promise<void> {
+  async noteLogin({ ns, service }: ServiceId, registrant: RegisteringLogin): Promise<void> {
     const record = { kind: 'logins', ns, service, id: toLoginId(registrant), registrant } as const;
     if (this.#table.revocations.get(record)?.registrant) return;
 

@@ -10,7 +10,7 @@ import {
   type Sample,
   STANDARDS,
 } from '@muster/verdicts';
-import type { Findings, Question } from '../evidence/question.ts';
+import type { EvidenceQuestion, Findings } from '../evidence/question.ts';
 import { type BaselineFault, findBaselineFault } from './baseline.ts';
 import type { Capacity } from './capacity.ts';
 
@@ -24,7 +24,7 @@ const PROLONGED_SECONDS = 10;
  */
 export const CALLS = { step: 30, regular: 10 };
 
-export type Assessment = Required<Pick<Rollout, 'version' | 'share' | 'every' | 'deadline'>> & {
+export type CanaryAssessment = Required<Pick<Rollout, 'version' | 'share' | 'every' | 'deadline'>> & {
   /** The share of the next step, in percent. 100 is the promotion. */
   readonly nextShare: number;
   /** The time by which the step has outlasted `every`. It is negative until then. */
@@ -67,12 +67,12 @@ export type Assessment = Required<Pick<Rollout, 'version' | 'share' | 'every' | 
 
 export const findNextShare = ({ steps, share }: Rollout): number => steps.find((step) => step > share) ?? 100;
 
-export function toQuestion({ ns, service }: ServiceId, rollout: Rollout): Question {
+export function toQuestion({ ns, service }: ServiceId, rollout: Rollout): EvidenceQuestion {
   const { version, accept, startedAt, changedAt } = rollout;
   return { ns, service, id: startedAt, step: changedAt, candidate: { version, accept } };
 }
 
-export function assess(rollout: Rollout, findings: Findings, capacity: Capacity): Assessment {
+export function assess(rollout: Rollout, findings: Findings, capacity: Capacity): CanaryAssessment {
   const { version, share, every, deadline = DEADLINE_SECONDS } = rollout;
   const nextShare = findNextShare(rollout);
   const isLastStep = nextShare === 100;

@@ -21,7 +21,7 @@ import {
 import type { RulesDocument } from '../routing/rules-document.ts';
 import { DEADLINE_SECONDS, findNextShare } from './assessment.ts';
 import { measureCapacity } from './capacity.ts';
-import type { Verdict } from './verdict.ts';
+import type { RolloutDecision } from './verdict.ts';
 
 const DEFAULTS = { steps: [5, 25, 50], every: 60 };
 /** A route has at most eight targets. The new version needs one target, and all unlisted versions need another. */
@@ -142,7 +142,7 @@ function listKeptTargets(
 }
 
 /** Returns the rollout after a verdict other than to wait. */
-export function planNextStep(rollout: Rollout, { action, ...found }: Verdict, time: string): Rollout {
+export function planNextStep(rollout: Rollout, { action, ...found }: RolloutDecision, time: string): Rollout {
   const next = { ...rollout, ...found, changedAt: time };
   const share = action === 'repeat' ? rollout.share : findNextShare(rollout);
   if (action === 'roll back' || share === 0) return { ...next, state: 'rolled-back', share: 0 };

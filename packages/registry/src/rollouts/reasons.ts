@@ -1,7 +1,7 @@
 /** Puts a rollout's verdict into words. */
 import type { TrafficCounts } from '@muster/contract';
 import { type Comparison, describeComparison } from '@muster/verdicts';
-import { type Assessment, CALLS } from './assessment.ts';
+import { CALLS, type CanaryAssessment } from './assessment.ts';
 
 const NO_REPORTS =
   'no caller has reported any (with users on, only a service that lists this one under calls in the access file counts)';
@@ -33,35 +33,35 @@ export const REASONS = {
   untriedOperation: ({ version, untried }) => `${untried} has not succeeded on ${version} yet`,
   inconclusive: (step) => `comparing for longer, because ${describeInconclusive(step)}`,
   noWorse: ({ version }) => `${version} is no worse`,
-} satisfies Record<string, (step: Assessment) => string>;
+} satisfies Record<string, (step: CanaryAssessment) => string>;
 
-export function describeHold({ isLate, deadline }: Assessment, cause: string): string {
+export function describeHold({ isLate, deadline }: CanaryAssessment, cause: string): string {
   return isLate ? `the deadline of ${deadline} s has passed, and ${cause}` : `waiting, because ${cause}`;
 }
 
 export function appendFigures(
   reason: string,
-  { version, share }: Assessment,
+  { version, share }: CanaryAssessment,
   { canary, baseline }: Record<'canary' | 'baseline', TrafficCounts>,
 ): string {
   return `${reason}: at ${share} %, ${version} had ${describeCounts(canary)}, and the others ${describeCounts(baseline)}`;
 }
 
 /** Returns a further sentence, or nothing. Callers name the operations, so each is quoted for a shell. */
-export function adviseAccepting({ toAccept }: Assessment): string {
+export function adviseAccepting({ toAccept }: CanaryAssessment): string {
   if (toAccept.length === 0) return '';
   const quote = (operation: string) => `'${operation.replaceAll("'", "'\\''")}'`;
   const flags = toAccept.slice(-ADVISED_MAX).map((operation) => `--accept ${quote(operation)}`);
   return `. If the change is meant, start the rollout again with ${flags.join(' ')}`;
 }
 
-function describeBaseline({ baselineFault, every }: Assessment): string {
+function describeBaseline({ baselineFault, every }: CanaryAssessment): string {
   if (baselineFault?.kind === 'absent') return 'no instance of another version is serving';
   if (baselineFault?.kind === 'failing') return 'calls to the other versions fail';
   return `no instance of another version has run for ${every} s without a restart`;
 }
 
-function askForInstances({ version, capacity }: Assessment, load: number, share: number): string {
+function askForInstances({ version, capacity }: CanaryAssessment, load: number, share: number): string {
   // A rounding error must not ask for a further instance.
   const needed = Math.ceil(capacity.warm * load - 1e-9);
   return `${version} needs ${needed} instances for ${share} % of the calls, and has ${capacity.warm}`;
@@ -70,7 +70,7 @@ function askForInstances({ version, capacity }: Assessment, load: number, share:
 const describe = (comparison: Comparison | undefined): string =>
   comparison ? describeComparison(comparison) : '';
 
-function describeInconclusive({ inconclusive, isSuspicious }: Assessment): string {
+function describeInconclusive({ inconclusive, isSuspicious }: CanaryAssessment): string {
   if (isSuspicious) return describe(inconclusive);
   return `${inconclusive?.operation ?? 'the service'} needs more calls`;
 }

@@ -1,11 +1,11 @@
 /** Runs rollouts. Every server observes the reports of its own callers, and the elected server asks all servers and decides. */
 import { onAbort, sleep } from '@muster/base';
 import { type Instance, KvError, type Rollout, type RolloutPatch, type RolloutStart } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import { decodeInstance, FieldError, type ServiceId, serviceSpan } from '@muster/services';
 import { SCAN_LIMITS, type StoreContext, scan } from '@muster/store-access';
 import type { Catalog } from '../catalog/catalog.ts';
-import type { Session } from '../election/session.ts';
+import type { ServerSession } from '../election/session.ts';
 import type { Inquiry } from '../evidence/inquiry.ts';
 import type { RoutingTable } from '../routing/routing-table.ts';
 import {
@@ -20,7 +20,7 @@ import type { Precondition } from '../store/conditions.ts';
 import { toQuestion } from './assessment.ts';
 import { measureCapacity } from './capacity.ts';
 import { planNextStep, planShare, planStart, planUnpin } from './plan.ts';
-import { decide, type Verdict } from './verdict.ts';
+import { decide, type RolloutDecision } from './verdict.ts';
 
 const EVALUATE_EVERY_MS = 1000;
 /** Only every so many rounds read all instances of a service. */
@@ -32,14 +32,14 @@ const isLocal = ({ cluster }: Instance) => cluster === undefined;
 
 type RolloutHost = {
   readonly context: StoreContext;
-  readonly session: Session;
+  readonly session: ServerSession;
   readonly catalog: Catalog;
   readonly table: RoutingTable;
   readonly rules: RulesStore;
   readonly inquiry: Inquiry;
 };
 
-export class Rollouts {
+export class CanaryRollouts {
   readonly #host: RolloutHost;
   readonly #instances = new WeakMap<Rollout, readonly Instance[]>();
   /** Whether a rollout is running, or a promoted version is pinned. */
@@ -90,7 +90,7 @@ export class Rollouts {
   }
 
   /** Reads the latest rollout of a service. A running rollout includes its present figures. Rejects with NOT_FOUND. */
-  async get(name: ServiceId, call: CallOptions) {
+  async get(name: ServiceId, call: EtcdCallOptions) {
     const { context, rules } = this.#host;
     await context.refuseScopedToken(call);
     const { header, document } = await rules.read(name, call);
@@ -103,7 +103,7 @@ export class Rollouts {
   }
 
   /** Starts a rollout. Rejects with a `FieldError`, or with CONFLICT if another rollout is running. */
-  async start(name: ServiceId, start: RolloutStart, call: CallOptions, precondition?: Precondition) {
+  async start(name: ServiceId, start: RolloutStart, call: EtcdCallOptions, precondition?: Precondition) {
     const instances = await this.#listInstances(name, call).catch((error) => explainRulesDenial(error, name));
     return this.#change(name, call, { precondition }, (before) => {
       refuseIfRunning(before);
@@ -115,7 +115,7 @@ export class Rollouts {
   patch(
     name: ServiceId,
     { state, share, reason }: RolloutPatch,
-    call: CallOptions,
+    call: EtcdCallOptions,
     precondition?: Precondition,
   ) {
     if ((state === undefined) === (share === undefined))
@@ -141,7 +141,7 @@ export class Rollouts {
 
   async #change(
     name: ServiceId,
-    call: CallOptions,
+    call: EtcdCallOptions,
     write: RulesWrite,
     change: (before: RulesDocument) => RulesDocument,
   ) {
@@ -196,13 +196,13 @@ export class Rollouts {
     });
   }
 
-  async #decide(name: ServiceId, rollout: Rollout, instances: readonly Instance[]): Promise<Verdict> {
+  async #decide(name: ServiceId, rollout: Rollout, instances: readonly Instance[]): Promise<RolloutDecision> {
     const { inquiry, context } = this.#host;
     const { findings } = await inquiry.gather(toQuestion(name, rollout));
     return decide(rollout, findings, measureCapacity(rollout.version, instances, context.clock.wallMs()));
   }
 
-  async #listInstances(name: ServiceId, call: CallOptions) {
+  async #listInstances(name: ServiceId, call: EtcdCallOptions) {
     const { snapshot } = await this.#host.catalog.read(name, call);
     return snapshot.states.flatMap(({ instances }) => instances.map(({ value }) => value)).filter(isLocal);
   }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createCounters } from '@muster/verdicts';
-import type { Assessment } from './assessment.ts';
+import type { CanaryAssessment } from './assessment.ts';
 import { applyRules } from './verdict.ts';
 
 const capacity = {
@@ -12,7 +12,7 @@ const capacity = {
   baselineUptimeSeconds: 60,
   percent: 50,
 };
-const GOOD: Assessment = {
+const GOOD: CanaryAssessment = {
   version: 'v2',
   share: 25,
   every: 10,
@@ -44,11 +44,11 @@ const comparison = {
   ],
   symptom: { count: () => counted, describe: () => 'details' },
   counted: { candidate: counted, control: counted },
-} as unknown as Assessment['inconclusive'];
+} as unknown as CanaryAssessment['inconclusive'];
 const absent = { kind: 'absent', isCanaryBetter: true, isProven: true } as const;
 
 /** The rules from last to first. Each row adds to the facts of the rows before it, so the table also checks the order. */
-const ROWS: [added: Partial<Assessment>, verdict: RegExp, atDeadline: string][] = [
+const ROWS: [added: Partial<CanaryAssessment>, verdict: RegExp, atDeadline: string][] = [
   [{}, /^advance: v2 is no worse/, 'advance'],
   [{ inconclusive: comparison }, /^wait: comparing for longer, because GET . needs more calls/, 'advance'],
   [{ untried: 'POST /pay' }, /^wait: .*pay has not succeeded on v2/, 'roll back'],
@@ -76,7 +76,11 @@ const ROWS: [added: Partial<Assessment>, verdict: RegExp, atDeadline: string][] 
 
 for (const [index, [, verdict, atDeadline]] of ROWS.entries())
   test(`the verdict ${verdict.source} comes before the later rules`, () => {
-    const step: Assessment = Object.assign({}, GOOD, ...ROWS.slice(0, index + 1).map(([added]) => added));
+    const step: CanaryAssessment = Object.assign(
+      {},
+      GOOD,
+      ...ROWS.slice(0, index + 1).map(([added]) => added),
+    );
     const { action, reason } = applyRules(step);
     assert.match(`${action}: ${reason}`, verdict);
     assert.equal(applyRules({ ...step, isLate: true }).action, atDeadline);

@@ -2,8 +2,8 @@
 import type { Rollout, TrafficCounts } from '@muster/contract';
 import { OVERLOAD } from '@muster/verdicts';
 import type { Findings } from '../evidence/question.ts';
-import { Counters, type Counts } from '../traffic/counters.ts';
-import { type Assessment, assess } from './assessment.ts';
+import { type StoredCounts, TrafficCounters } from '../traffic/counters.ts';
+import { assess, type CanaryAssessment } from './assessment.ts';
 import type { Capacity } from './capacity.ts';
 import { adviseAccepting, appendFigures, describeHold, REASONS } from './reasons.ts';
 
@@ -12,7 +12,7 @@ const NEXT_LOAD_MAX = 1 + 1e-8;
 /** Callers avoid an instance that was slow until its latency has decayed, and that takes up to this long. */
 const REBALANCING_SECONDS = 10;
 
-export type Verdict = Required<Pick<Rollout, 'reason' | 'canary' | 'baseline' | 'capacity'>> & {
+export type RolloutDecision = Required<Pick<Rollout, 'reason' | 'canary' | 'baseline' | 'capacity'>> & {
   /** `wait` lets the present step go on, and `repeat` begins it again. */
   readonly action: 'wait' | 'repeat' | 'advance' | 'roll back';
 };
@@ -21,9 +21,9 @@ type Rule = {
   /** The key of the rule's wording in `reasons.ts`. */
   readonly name: keyof typeof REASONS;
   /** `hold` waits until the deadline, and then rolls back. */
-  readonly action: Verdict['action'] | 'hold';
+  readonly action: RolloutDecision['action'] | 'hold';
   /** A rule is asked only if no rule before it applies. */
-  applies(step: Assessment): boolean;
+  applies(step: CanaryAssessment): boolean;
 };
 
 /** The first rule that applies gives the verdict. */
@@ -77,7 +77,7 @@ const RULES: readonly Rule[] = [
 ];
 
 /** The better version goes on at the deadline, whatever it lacks. During a plain outage it only has to stay up for the step's time. */
-function isRepairDue({ baselineFault, isLate, overtimeSeconds, capacity, every }: Assessment): boolean {
+function isRepairDue({ baselineFault, isLate, overtimeSeconds, capacity, every }: CanaryAssessment): boolean {
   if (!baselineFault?.isCanaryBetter) return false;
   if (isLate) return true;
   return baselineFault.isProven && overtimeSeconds >= 0 && capacity.uptimeSeconds >= every;
@@ -87,12 +87,12 @@ function isRepairDue({ baselineFault, isLate, overtimeSeconds, capacity, every }
  * After instances are added, callers still avoid those that were overloaded, and so overload the added ones. A step that began again
  * at once would count that against the version.
  */
-function isRebalancing({ mayBeSlow, capacity, percentBefore, isLate }: Assessment): boolean {
+function isRebalancing({ mayBeSlow, capacity, percentBefore, isLate }: CanaryAssessment): boolean {
   const wereInstancesAdded = percentBefore > 0 && capacity.percent > percentBefore;
   return mayBeSlow && wereInstancesAdded && capacity.newestUptimeSeconds < REBALANCING_SECONDS && !isLate;
 }
 
-export function decide(rollout: Rollout, findings: Findings, capacity: Capacity): Verdict {
+export function decide(rollout: Rollout, findings: Findings, capacity: Capacity): RolloutDecision {
   const step = assess(rollout, findings, capacity);
   const { action, reason } = applyRules(step);
 
@@ -107,7 +107,7 @@ export function decide(rollout: Rollout, findings: Findings, capacity: Capacity)
   };
 }
 
-export function applyRules(step: Assessment): Pick<Verdict, 'action' | 'reason'> {
+export function applyRules(step: CanaryAssessment): Pick<RolloutDecision, 'action' | 'reason'> {
   const { name, action } = RULES.find((rule) => rule.applies(step)) as Rule;
   const reason = REASONS[name](step);
   if (action !== 'hold') return { action, reason };
@@ -115,4 +115,4 @@ export function applyRules(step: Assessment): Pick<Verdict, 'action' | 'reason'>
   return { action: step.isLate ? 'roll back' : 'wait', reason: describeHold(step, reason) };
 }
 
-const summarize = (counts: Counts): TrafficCounts => new Counters().add(counts).summarize();
+const summarize = (counts: StoredCounts): TrafficCounts => new TrafficCounters().add(counts).summarize();

@@ -10,7 +10,7 @@ const RECORD_BYTES_MAX = 8192;
 const RECORD_KEY = /^(logins|deregistered)\/([^/]+)\/([^/]+)\/([^/]{1,128})$/;
 
 /** A login that has registered instances. */
-export type Registrant = {
+export type RegisteringLogin = {
   /** The user as whom it acts. */
   readonly user: string;
   /** The ids of its certificate's key or of its issuer's rules. A password has none. */
@@ -23,7 +23,7 @@ export type RevocationRecord = ServiceId & {
   /** The login's `loginId`, or the instance's id. */
   readonly id: string;
   /** The login, until it is revoked. Callers are told of each record that has none. */
-  readonly registrant?: Registrant | undefined;
+  readonly registrant?: RegisteringLogin | undefined;
 };
 
 type RecordName = Omit<RevocationRecord, 'registrant'>;
@@ -85,7 +85,7 @@ export class RevocationTable {
   }
 }
 
-function decode(value: Uint8Array): Registrant | undefined {
+function decode(value: Uint8Array): RegisteringLogin | undefined {
   return orElse(() => {
     const { user, ids } = JSON.parse(utf8Text(value.subarray(0, RECORD_BYTES_MAX)));
     const isValid = Array.isArray(ids) && [user, ...ids].every((text) => typeof text === 'string');

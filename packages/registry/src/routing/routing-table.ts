@@ -19,8 +19,8 @@ import {
   type ServiceId,
   shownInstance,
 } from '@muster/services';
-import type { Session } from '../election/session.ts';
-import { listKeys, type Position, Reflector } from '../reflector/reflector.ts';
+import type { ServerSession } from '../election/session.ts';
+import { listKeys, Reflector, type StorePosition } from '../reflector/reflector.ts';
 import { RevocationTable } from './revocation-table.ts';
 import { decodeRules, type RulesDocument } from './rules-document.ts';
 
@@ -51,7 +51,7 @@ export class RoutingTable {
   /** The keys of imports' origins lie beside the keys of rules, so the same watch follows both. */
   readonly origins: Origins;
   readonly revocations = new RevocationTable();
-  readonly #session: Session;
+  readonly #session: ServerSession;
   readonly #reflector: Reflector;
   readonly #allowsLanes: boolean;
   readonly #loaded = Promise.withResolvers<void>();
@@ -64,7 +64,7 @@ export class RoutingTable {
   #isLoaded = false;
 
   /** `allowsLanes` holds for the namespaces that have no setting of their own. */
-  constructor(session: Session, allowsLanes: boolean) {
+  constructor(session: ServerSession, allowsLanes: boolean) {
     this.#session = session;
     this.origins = new Origins(session.context.clock);
     this.#allowsLanes = allowsLanes;
@@ -175,7 +175,7 @@ export class RoutingTable {
     return () => void (listeners.delete(listener) && listeners.size === 0 && this.#listeners.delete(name));
   }
 
-  async #load(): Promise<Position> {
+  async #load(): Promise<StorePosition> {
     // A server that has no rules yet leaves time for a second attempt, which reads its member's own state. Without a quorum
     // that state is better than no rules, but it must not replace rules that may be newer.
     const timeoutMs = this.#isLoaded ? undefined : LOAD_MS / 2;

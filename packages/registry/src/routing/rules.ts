@@ -8,10 +8,10 @@ import {
   type Rules,
   suggestGrantLine,
 } from '@muster/contract';
-import type { CallOptions, RequestOp } from '@muster/kv';
+import type { EtcdCallOptions, RequestOp } from '@muster/kv';
 import { describeLanesOff, parseRules, type ServiceId, toLanesKey, toRulesKey } from '@muster/services';
 import type { StoreContext } from '@muster/store-access';
-import type { Session } from '../election/session.ts';
+import type { ServerSession } from '../election/session.ts';
 import { CAS_ATTEMPTS, type Precondition } from '../store/conditions.ts';
 import { checkAccess } from '../store/instances.ts';
 import { ReadAccess } from '../store/read-access.ts';
@@ -30,7 +30,7 @@ export type RulesWrite = {
 export async function updateRules(
   { api, clock, prng }: Pick<StoreContext, 'api' | 'clock' | 'prng'>,
   name: ServiceId,
-  call: CallOptions,
+  call: EtcdCallOptions,
   change: (before: RulesDocument) => RulesDocument,
   write?: RulesWrite,
 ) {
@@ -87,24 +87,24 @@ export function refuseIfRunning({ rollout }: RulesDocument): void {
 
 export class RulesStore {
   readonly #context: StoreContext;
-  readonly #session: Session;
+  readonly #session: ServerSession;
   readonly #table: RoutingTable;
 
-  constructor(context: StoreContext, session: Session, table: RoutingTable) {
+  constructor(context: StoreContext, session: ServerSession, table: RoutingTable) {
     this.#context = context;
     this.#session = session;
     this.#table = table;
   }
 
   /** Reads the rules and the rollout, for which the permission to read the service suffices. */
-  async read(name: ServiceId, call: CallOptions) {
+  async read(name: ServiceId, call: EtcdCallOptions) {
     await checkAccess(this.#context.api, { ...name, serializable: true }, call);
     const { header, value, modRevision } = await this.#readKey(toRulesKey(name), call);
     return { header, modRevision, document: (value && decodeRules(value)) ?? this.#keepValid(name, value) };
   }
 
   /** Replaces the rules. Rejects with a `FieldError` if `parseRules` does, and with CONFLICT while a rollout is running. */
-  async put(name: ServiceId, rules: Rules, call: CallOptions, write: RulesWrite = {}) {
+  async put(name: ServiceId, rules: Rules, call: EtcdCallOptions, write: RulesWrite = {}) {
     const result = parseRules(rules);
     const change = (before: RulesDocument) => {
       refuseIfRunning(before);
@@ -115,7 +115,7 @@ export class RulesStore {
   }
 
   /** `result` is a `Lanes`, with the services that the client may read. */
-  async listLanes(ns: string, call: CallOptions) {
+  async listLanes(ns: string, call: EtcdCallOptions) {
     const access = await ReadAccess.check(this.#context, { ns, service: '*' }, call);
     const allowed = await this.allowsLanes(ns, call);
     const all = this.#table.list({ ns, service: '*' }).flatMap(({ lanes }) => lanes);
@@ -125,7 +125,7 @@ export class RulesStore {
   }
 
   /** Forbidding lanes leaves their instances registered, but no call reaches them. */
-  async putLanes(ns: string, allowed: boolean, call: CallOptions) {
+  async putLanes(ns: string, allowed: boolean, call: EtcdCallOptions) {
     const { header } = await this.#context.api
       .put({ key: toLanesKey(ns), value: utf8(String(allowed)) }, call)
       .catch((error) => {
@@ -134,12 +134,12 @@ export class RulesStore {
     return { header, result: { allowed } };
   }
 
-  async allowsLanes(ns: string, call: CallOptions): Promise<boolean> {
+  async allowsLanes(ns: string, call: EtcdCallOptions): Promise<boolean> {
     return this.#table.allowsLanes((await this.#readKey(toLanesKey(ns), call)).value);
   }
 
   /** Rejects with PERMISSION_DENIED unless the namespace allows lanes. */
-  async requireLanes(ns: string, call: CallOptions): Promise<void> {
+  async requireLanes(ns: string, call: EtcdCallOptions): Promise<void> {
     if (!(await this.allowsLanes(ns, call)))
       throw new KvError('PERMISSION_DENIED', { detail: describeLanesOff(ns) });
   }
@@ -150,7 +150,7 @@ export class RulesStore {
   }
 
   /** A stand-alone gateway may have no user of its own. */
-  async #readKey(key: Uint8Array, call: CallOptions) {
+  async #readKey(key: Uint8Array, call: EtcdCallOptions) {
     const { header, kvs } = await this.#session
       .range({ key })
       .catch((error) => (isRefusal(error) ? this.#context.api.range({ key }, call) : Promise.reject(error)));

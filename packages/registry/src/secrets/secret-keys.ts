@@ -2,7 +2,7 @@
 import { utf8, utf8Text } from '@muster/base';
 import { CONFIG_STORE_PREFIX, ifModRevision, isRefusal, KvError } from '@muster/contract';
 import { findKeyId, Keyring } from '@muster/store-access/keyring';
-import type { Session } from '../election/session.ts';
+import type { ServerSession } from '../election/session.ts';
 import type { PeerQueries, PeerQuery } from '../store/peer-queries.ts';
 
 /** What a server's key file holds now. `problem` says why it gives no keys. */
@@ -48,14 +48,14 @@ const PROCESS_KEYS = new Keyring().withNewKey();
 const PROCESS_KEY_FILE: KeyFile = { server: 'this server', read: () => ({ keyring: PROCESS_KEYS }) };
 
 export class SecretKeys {
-  readonly #session: Session;
+  readonly #session: ServerSession;
   readonly #file: KeyFile;
   readonly #keysQuery: Query<Omit<ServerKeys, 'server'>>;
   readonly #olderQuery: Query<unknown>;
 
   /** `olderQuery` is a question that the previous release answers too. */
   constructor(
-    session: Session,
+    session: ServerSession,
     peerQueries: PeerQueries,
     olderQuery: Query<unknown>,
     file = PROCESS_KEY_FILE,

@@ -9,7 +9,7 @@ import {
   type InstancePut,
   parseSeconds,
 } from '@muster/contract';
-import type { CallOptions, EtcdApi, KeyValue } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions, KeyValue } from '@muster/kv';
 import {
   type Author,
   decodeAuthor,
@@ -37,7 +37,7 @@ export type CatalogQuery = {
 export function checkAccess(
   api: EtcdApi,
   { ns, service, serializable = false }: CatalogQuery,
-  call: CallOptions,
+  call: EtcdCallOptions,
 ) {
   const { key, rangeEnd } = serviceSpan(ns, service);
   return api.range({ key, rangeEnd, serializable, countOnly: true, uncounted: true }, call);

@@ -1,5 +1,5 @@
 import { KvError } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import type { RegistryContext } from './context.ts';
 
 /**
@@ -21,10 +21,10 @@ const TIMEOUT_MS = 5000;
 const PAUSE_MS = 1000;
 
 /** Turns credentials into the options of calls. It logs in when it has a password and no valid token. */
-export class Login {
+export class StoreLogin {
   readonly #context: RegistryContext;
   readonly #credentials: Credentials | undefined;
-  #options: Promise<CallOptions> | undefined;
+  #options: Promise<EtcdCallOptions> | undefined;
   #token: string | undefined;
   #expiresAtMs = Number.POSITIVE_INFINITY;
 
@@ -34,7 +34,7 @@ export class Login {
   }
 
   /** Makes a call, and repeats it once if its token has ended. Wrong passwords count against the address `source`. */
-  async call<T>(send: (options: CallOptions) => Promise<T>, source?: string): Promise<T> {
+  async call<T>(send: (options: EtcdCallOptions) => Promise<T>, source?: string): Promise<T> {
     const credentials = this.#credentials;
     if (credentials === undefined) return send({});
     if ('token' in credentials) return send({ token: credentials.token });
@@ -50,7 +50,7 @@ export class Login {
     }
   }
 
-  #logIn(name: string, password: string, source: string | undefined): Promise<CallOptions> {
+  #logIn(name: string, password: string, source: string | undefined): Promise<EtcdCallOptions> {
     const { api, clock } = this.#context;
     if (this.#options && clock.nowMs() < this.#expiresAtMs) return this.#options;
     this.#expiresAtMs = Number.POSITIVE_INFINITY;

@@ -2,7 +2,7 @@
 import { type ClientId, FairQueue, type Scheduler } from '@muster/admission';
 import { type Steps, utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 
 /** One of the other servers. */
 type Peer = {
@@ -145,7 +145,7 @@ export class PeerQueries {
 }
 
 /** Returns the client of a call for a fair queue. A call that names no client counts as a client of its own. */
-export const identify = (call: CallOptions): ClientId => call.caller ?? { address: '', connection: call };
+export const identify = (call: EtcdCallOptions): ClientId => call.caller ?? { address: '', connection: call };
 
 const NOBODY_TO_ASK = 'the clients of other gateways, and of the cluster itself';
 

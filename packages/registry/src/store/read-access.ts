@@ -1,6 +1,6 @@
 import { toSpan, utf8 } from '@muster/base';
 import { CONFIG_PREFIX, permitted } from '@muster/contract';
-import type { CallOptions, RangeRequest, ResponseHeader } from '@muster/kv';
+import type { EtcdCallOptions, RangeRequest, ResponseHeader } from '@muster/kv';
 import type { StoreContext } from '@muster/store-access';
 import { type CatalogQuery, checkAccess } from './instances.ts';
 
@@ -13,11 +13,11 @@ export class ReadAccess {
   readonly header: ResponseHeader;
   readonly #context: StoreContext;
   readonly #ns: string;
-  readonly #call: CallOptions;
+  readonly #call: EtcdCallOptions;
   readonly #known = new Map<string, boolean>();
 
   /** Use this only after the store has accepted a read with `call`. */
-  constructor(context: StoreContext, ns: string, call: CallOptions, header: ResponseHeader) {
+  constructor(context: StoreContext, ns: string, call: EtcdCallOptions, header: ResponseHeader) {
     this.#context = context;
     this.#ns = ns;
     this.#call = call;
@@ -25,7 +25,7 @@ export class ReadAccess {
   }
 
   /** Rejects for a scoped token, and unless the client may read the service. For `*` a valid login suffices. */
-  static async check(context: StoreContext, { ns, service }: CatalogQuery, call: CallOptions) {
+  static async check(context: StoreContext, { ns, service }: CatalogQuery, call: EtcdCallOptions) {
     await context.refuseScopedToken(call);
     const read = checkAccess(context.api, { ns, service }, call);
     // The store's error for a missing or bad login differs from its error for a missing permission, so `*` rejects only for the login.

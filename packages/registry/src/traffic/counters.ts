@@ -2,7 +2,7 @@ import { DDSketch } from '@datadog/sketches-js';
 import { LATENCY_SKETCH, type TrafficCounts } from '@muster/contract';
 
 /** Counts as they are kept and sent between servers. `latency` alternates the indexes of bins and their counts, as in a report. */
-export type Counts = {
+export type StoredCounts = {
   readonly calls: number;
   readonly errors: number;
   readonly noInstance: number;
@@ -11,7 +11,7 @@ export type Counts = {
 };
 
 /** Adds up counts, and merges their latencies in a DDSketch. */
-export class Counters implements Counts {
+export class TrafficCounters implements StoredCounts {
   calls = 0;
   errors = 0;
   noInstance = 0;
@@ -20,7 +20,7 @@ export class Counters implements Counts {
   /** A sketch takes more than a kilobyte, although most sketches use few bins. So compressed counters keep only a list of the used bins. */
   #latency: DDSketch | readonly number[] = [];
 
-  add({ calls, errors, noInstance, latency, statuses = {} }: Counts): this {
+  add({ calls, errors, noInstance, latency, statuses = {} }: StoredCounts): this {
     for (const [status, count] of Object.entries(statuses))
       this.#statuses.set(status, (this.#statuses.get(status) ?? 0) + count);
     this.calls += calls;
@@ -47,7 +47,7 @@ export class Counters implements Counts {
     this.#latency = this.latency;
   }
 
-  toCounts(): Counts {
+  toCounts(): StoredCounts {
     const { calls, errors, noInstance, latency, statuses } = this;
     return { calls, errors, noInstance, latency, statuses };
   }

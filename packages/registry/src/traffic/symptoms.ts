@@ -1,7 +1,7 @@
 /** Decides whether the calls of a row are failing now, and whether callers avoid its instance. */
 import type { TrafficProblem } from '@muster/contract';
 import { TOLERATED_ERROR_SHARE } from '@muster/services';
-import { Counters } from './counters.ts';
+import { TrafficCounters } from './counters.ts';
 
 /** Calls fail once their errors exceed `share` by `excess`. Fewer than `errors` may be chance. `slots` without an error end an incident. */
 export const FAILING = { share: TOLERATED_ERROR_SHARE, excess: 2, errors: 5, slots: 7 };
@@ -43,7 +43,7 @@ export class Incident {
 }
 
 /** The counters of one label in one slot. The first error or ejection sets `incident`. */
-export class Cell extends Counters {
+export class Cell extends TrafficCounters {
   incident: Incident | undefined;
   /** The number of callers' reports. */
   reports = 0;

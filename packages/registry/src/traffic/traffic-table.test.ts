@@ -5,7 +5,7 @@ import { Prng } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { TrafficMeter } from '@muster/calls';
 import { LATENCY_SKETCH, type ReportRow, type TrafficBy } from '@muster/contract';
-import { Counters } from './counters.ts';
+import { TrafficCounters } from './counters.ts';
 import { SLOT_MS, TrafficTable, WINDOW_MS } from './traffic-table.ts';
 
 type Target = Parameters<TrafficMeter['record']>[0];
@@ -30,7 +30,7 @@ function setup(cellsMax = 10_000) {
 const sumCalls = (rows: readonly { calls: number }[]) => rows.reduce((sum, { calls }) => sum + calls, 0);
 
 test("a meter's bins are those of the library, so merged percentiles are within 1 %", () => {
-  const [prng, { mapping }, sum] = [new Prng(1), new DDSketch(LATENCY_SKETCH), new Counters()];
+  const [prng, { mapping }, sum] = [new Prng(1), new DDSketch(LATENCY_SKETCH), new TrafficCounters()];
   const meter = new TrafficMeter('orders', () => {});
   const latencies = Array.from({ length: 1001 }, () => 10 ** (prng.float() * 8 - 3)).sort((a, b) => a - b);
   for (const ms of latencies) {

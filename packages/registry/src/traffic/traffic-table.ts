@@ -7,7 +7,7 @@ import {
   type TrafficProblem,
   type TrialFrame,
 } from '@muster/contract';
-import { Counters, type Counts } from './counters.ts';
+import { type StoredCounts, TrafficCounters } from './counters.ts';
 import { Cell, FAILING, findSymptoms, Incident, type Symptoms, selectProblems } from './symptoms.ts';
 
 export const SLOT_MS = 10_000;
@@ -45,12 +45,12 @@ export type TrafficQuestion = {
 };
 
 /** One server's part of a row. */
-export type PartialRow = Counts & {
+export type PartialRow = StoredCounts & {
   readonly service: string;
   readonly label: Label;
   readonly symptoms: Symptoms;
   readonly problems: readonly TrafficProblem[];
-  readonly points?: readonly (Counts & { readonly timeMs: number })[];
+  readonly points?: readonly (StoredCounts & { readonly timeMs: number })[];
 };
 
 /** The calls to one version since the server started. */
@@ -58,7 +58,7 @@ export type VersionTotal = {
   readonly ns: string;
   readonly service: string;
   readonly version: string;
-  readonly counters: Counters;
+  readonly counters: TrafficCounters;
   usedAtMs: number;
 };
 
@@ -71,7 +71,7 @@ export type Reporter = {
 };
 
 /** The permitted rows of one report, without those of lanes. Either all of them are `served`, or none is. */
-export type Report = {
+export type PermittedReport = {
   readonly ns: string;
   readonly caller: string;
   readonly rows: readonly ReportRow[];
@@ -79,7 +79,7 @@ export type Report = {
   readonly reporter?: Reporter | undefined;
 };
 
-export const compareRows = (a: Pick<Counts, 'calls' | 'errors'>, b: typeof a): number =>
+export const compareRows = (a: Pick<StoredCounts, 'calls' | 'errors'>, b: typeof a): number =>
   b.errors - a.errors || b.calls - a.calls;
 
 export class TrafficTable {
@@ -89,7 +89,7 @@ export class TrafficTable {
   /** The number of open sockets that have sent a report. */
   reporters = 0;
   /** These get each report. */
-  readonly listeners = new Set<(report: Report) => void>();
+  readonly listeners = new Set<(report: PermittedReport) => void>();
   /** The instances that are trying a new configuration, by `<ns>/<service>`. */
   readonly trials = new Map<string, TrialFrame>();
   readonly #clock: Clock;
@@ -151,7 +151,7 @@ export class TrafficTable {
     for (const { cells, ...name } of rows.values()) {
       const symptoms = findSymptoms(this.#listCells(`${ns}/${name.service}`, by, name.label));
       const problems = by === 'service' ? this.listProblems(ns, name.service) : [];
-      const sum = cells.reduce((counters, [, cell]) => counters.add(cell), new Counters());
+      const sum = cells.reduce((counters, [, cell]) => counters.add(cell), new TrafficCounters());
       sums.push({ ...name, ...sum.toCounts(), symptoms, problems, cells });
       yield;
     }
@@ -284,14 +284,14 @@ export class TrafficTable {
     return cells;
   }
 
-  #findTotal(ns: string, service: string, version: string, nowMs: number): Counters | undefined {
+  #findTotal(ns: string, service: string, version: string, nowMs: number): TrafficCounters | undefined {
     const key = `${ns}/${service} ${version}`;
     if (!this.totals.has(key) && this.totals.size < TOTALS.max)
       this.totals.set(key, {
         ns,
         service,
         version: version.toWellFormed(),
-        counters: new Counters(),
+        counters: new TrafficCounters(),
         usedAtMs: 0,
       });
     const total = this.totals.get(key);

@@ -1,11 +1,11 @@
 /** Adds up the traffic that all servers have been told of. */
 import { type Steps, sortInSteps } from '@muster/base';
 import type { Instance, Traffic, TrafficBy, TrafficRow } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import type { StoreContext } from '@muster/store-access';
 import { describeUnknown, identify, type PeerQueries } from '../store/peer-queries.ts';
 import { ReadAccess } from '../store/read-access.ts';
-import { Counters } from './counters.ts';
+import { TrafficCounters } from './counters.ts';
 import { selectProblems } from './symptoms.ts';
 import {
   compareRows,
@@ -42,7 +42,7 @@ export class TrafficReader {
   /** See `Registry.readTraffic`. */
   async read(
     { windowMs = WINDOW_MS, points = false, ...query }: TrafficQuery,
-    call: CallOptions,
+    call: EtcdCallOptions,
     context = this.#context,
   ) {
     const access = await ReadAccess.check(context, query, call);
@@ -68,7 +68,7 @@ export class TrafficReader {
   }
 
   /** Adds `calls` and `lastReached` to instances in lanes. */
-  async describeLanes(ns: string, instances: readonly Instance[], call: CallOptions) {
+  async describeLanes(ns: string, instances: readonly Instance[], call: EtcdCallOptions) {
     const access = await ReadAccess.check(this.#context, { ns, service: '*' }, call);
     const fromMs = this.#context.clock.wallMs() - WINDOW_MS;
     const { parts } = await this.#collect({ ns, service: '*', by: 'lane', fromMs, points: false }, call);
@@ -93,7 +93,7 @@ export class TrafficReader {
     }));
   }
 
-  async #collect(question: TrafficQuestion, call: CallOptions) {
+  async #collect(question: TrafficQuestion, call: EtcdCallOptions) {
     const answers = await this.#query.ask(question, identify(call));
     const own = await this.#context.inSlices(call, this.#table.read(question));
     return { answers, parts: [own, ...(answers ?? []).map(({ report = [] }) => report)].flat() };
@@ -127,7 +127,7 @@ function* mergeRows(
 function mergeRow(parts: readonly PartialRow[], by: TrafficQuestion['by']): TrafficRow {
   const { service, label } = parts[0] as PartialRow;
   const isProgram = by === 'caller' && label?.startsWith(PROGRAM);
-  const sum = parts.reduce((counters, part) => counters.add(part), new Counters());
+  const sum = parts.reduce((counters, part) => counters.add(part), new TrafficCounters());
   const problems = selectProblems(parts.flatMap((part) => part.problems));
   // The callers of one server do not outvote those of another, so the worst symptoms count.
   const symptoms = parts
@@ -146,9 +146,9 @@ function mergeRow(parts: readonly PartialRow[], by: TrafficQuestion['by']): Traf
 }
 
 function mergePoints(parts: readonly PartialRow[]): NonNullable<TrafficRow['points']> {
-  const sums = new Map<number, Counters>();
+  const sums = new Map<number, TrafficCounters>();
   for (const point of parts.flatMap(({ points = [] }) => points))
-    sums.set(point.timeMs, (sums.get(point.timeMs) ?? new Counters()).add(point));
+    sums.set(point.timeMs, (sums.get(point.timeMs) ?? new TrafficCounters()).add(point));
   return [...sums]
     .sort(([a], [b]) => a - b)
     .map(([timeMs, sum]) => ({ time: formatTime(timeMs), ...sum.summarize() }));

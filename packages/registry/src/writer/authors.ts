@@ -4,23 +4,23 @@ import type { KeyValue } from '@muster/kv';
 import type { Author, StoredInstance } from '@muster/services';
 import type { RequestLogin } from '../revocation/login-ids.ts';
 import { toLoginId } from '../revocation/revocations.ts';
-import type { Registrant } from '../routing/revocation-table.ts';
+import type { RegisteringLogin } from '../routing/revocation-table.ts';
 import { encodeStored } from '../store/instances.ts';
-import type { Change } from './compare-and-set.ts';
+import type { InstanceWrite } from './compare-and-set.ts';
 
 /** A registration's document, and who is behind it. */
 export type AuthoredDocument = {
   /** The document's bytes, which name its authors. */
   readonly value: Uint8Array;
   /** The login that registers the instance. It is absent where the servers tell no logins apart. */
-  readonly registrant: Registrant | undefined;
+  readonly registrant: RegisteringLogin | undefined;
   /** The operator who declares a permanent instance. An instance under a lease has none. */
   readonly author: Author | undefined;
 };
 
 /** Writes the authors of a registration into the document `stored`, which replaces `kv`, and encodes it. */
 export async function recordAuthors(
-  change: Change,
+  change: InstanceWrite,
   login: RequestLogin | undefined,
   stored: StoredInstance,
   kv: KeyValue | undefined,
@@ -35,7 +35,7 @@ export async function recordAuthors(
 
 /** Returns the `changedBy` for a document that replaces `kv`. */
 export async function buildAuthor(
-  { writer, call }: Change,
+  { writer, call }: InstanceWrite,
   action: Author['action'],
   kv: KeyValue | undefined,
   reason?: string,

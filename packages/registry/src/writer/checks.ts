@@ -2,7 +2,7 @@
 
 import { EMPTY_BYTES, equalBytes, toSpan, utf8, utf8Text } from '@muster/base';
 import { type HealthCheck, ifModRevision, KvError, permitted } from '@muster/contract';
-import type { ActRequest, CallOptions, Compare, EtcdApi, KeyWrite, RequestOp } from '@muster/kv';
+import type { ActRequest, Compare, EtcdApi, EtcdCallOptions, KeyWrite, RequestOp } from '@muster/kv';
 import {
   checkIndexKey,
   NO_PROBER_WARNING,
@@ -12,7 +12,7 @@ import {
 } from '@muster/services';
 import type { SecretKeys } from '../secrets/secret-keys.ts';
 import { encodeSecrets, findDestination } from '../store/check-secrets.ts';
-import type { Change } from './compare-and-set.ts';
+import type { InstanceWrite } from './compare-and-set.ts';
 
 /** The timeout of the read for `noProberWarning`. A registration is answered without the warning rather than late. */
 const WARNING_TIMEOUT_MS = 500;
@@ -22,7 +22,7 @@ const WARNING_TIMEOUT_MS = 500;
  * instance's lease. There are no writes if the store has both keys already.
  */
 export async function planCheckKeys(
-  change: Change,
+  change: InstanceWrite,
   lease: bigint,
   stored: StoredInstance,
   headers: HealthCheck['headers'],
@@ -82,7 +82,7 @@ async function encryptHeaders(
  * `modRevision`, which is 0 after a deletion. It never rejects, because the prober ignores such keys.
  */
 export async function deleteCheckKeys(
-  { context, name, key, call }: Change,
+  { context, name, key, call }: InstanceWrite,
   modRevision: number,
   before: HealthCheck | undefined,
   after?: HealthCheck,
@@ -102,7 +102,7 @@ export async function deleteCheckKeys(
 }
 
 /** Returns a warning if no server runs the checks. It never rejects, and says nothing if it cannot tell. */
-export async function noProberWarning(api: EtcdApi, call: CallOptions): Promise<string | undefined> {
+export async function noProberWarning(api: EtcdApi, call: EtcdCallOptions): Promise<string | undefined> {
   const options = { ...call, internal: true, timeoutMs: WARNING_TIMEOUT_MS };
   const found = await permitted(api.range(toSpan(`${PROBER_ELECTION}/`), options)).catch(() => undefined);
   return found?.kvs.length === 0 ? NO_PROBER_WARNING : undefined;

@@ -5,8 +5,8 @@ import { ifModRevision, KvError } from '@muster/contract';
 import type {
   ActRequest,
   ActResult,
-  CallOptions,
   Compare,
+  EtcdCallOptions,
   KeyValue,
   PutRequest,
   WithHeader,
@@ -35,12 +35,12 @@ export type Writer = {
 };
 
 /** One client's change of one instance, whose key is `key`. */
-export type Change = {
+export type InstanceWrite = {
   readonly context: StoreContext;
   readonly writer: Writer;
   readonly name: InstanceId;
   readonly key: Uint8Array;
-  readonly call: CallOptions;
+  readonly call: EtcdCallOptions;
   readonly precondition: Precondition | undefined;
   /** When the change began, on the context's clock. */
   readonly beganAtMs: number;
@@ -61,7 +61,10 @@ const TIMEOUT_MS = 10_000;
  * Resolves when a change may be tried again after its attempt number `attempt`. Each conflict is another writer's success, so the change
  * goes on for as long as its client waits, and then rejects with CONFLICT. The first attempts follow each other at once.
  */
-export async function awaitNextAttempt({ context, call, beganAtMs }: Change, attempt: number): Promise<void> {
+export async function awaitNextAttempt(
+  { context, call, beganAtMs }: InstanceWrite,
+  attempt: number,
+): Promise<void> {
   if (attempt + 1 < CAS_ATTEMPTS) return;
 
   const { clock, prng } = context;
@@ -76,7 +79,7 @@ export async function awaitNextAttempt({ context, call, beganAtMs }: Change, att
  * harm if `isCompared` says that a write follows and compares all that was read. Any other result, even a refusal, needs the current state.
  */
 export async function readForWrite<Found>(
-  { writer, precondition }: Change,
+  { writer, precondition }: InstanceWrite,
   attempt: number,
   read: (serializable: boolean) => Promise<Found>,
   isCompared: (found: Found) => boolean = () => true,
@@ -92,7 +95,10 @@ export async function readForWrite<Found>(
   return read(false);
 }
 
-export async function readInstance({ context, key, call }: Change, serializable = false): Promise<KeyRecord> {
+export async function readInstance(
+  { context, key, call }: InstanceWrite,
+  serializable = false,
+): Promise<KeyRecord> {
   const { header, kvs } = await context.api.range({ key, serializable }, call);
   await context.yieldToDecode(kvs[0], call);
   return { header, kv: kvs[0] };
@@ -100,7 +106,7 @@ export async function readInstance({ context, key, call }: Change, serializable 
 
 /** Writes the instance's key if it is still `kv`. `lease left` is a conflict after which the lease of `grant` exists without a key. */
 export async function putIf(
-  { writer, key, call }: Change,
+  { writer, key, call }: InstanceWrite,
   kv: KeyValue | undefined,
   write: Pick<PutRequest, 'value' | 'lease' | 'ignoreLease'>,
   { compare = [], grant, writes = [], thenDelete, release, author, condition }: Extras = {},

@@ -14,7 +14,7 @@ import { performAct, revokeUnused } from '@muster/store-access';
 import { CAS_ATTEMPTS } from '../store/conditions.ts';
 import { buildAuthor } from './authors.ts';
 import { deleteCheckKeys } from './checks.ts';
-import { type Change, putIf, readForWrite, readInstance } from './compare-and-set.ts';
+import { type InstanceWrite, putIf, readForWrite, readInstance } from './compare-and-set.ts';
 import { conflict, noSuchInstance, takenOver } from './errors.ts';
 
 /** A registered instance. `stored` is `undefined` if its value is no document. */
@@ -29,7 +29,7 @@ const NO_ROOM: ReadonlySet<string> = new Set([
   'CONFLICT',
 ]);
 
-export async function deregister(change: Change, lease: bigint | undefined): Promise<ResponseHeader> {
+export async function deregister(change: InstanceWrite, lease: bigint | undefined): Promise<ResponseHeader> {
   const { key, precondition } = change;
   for (let attempt = 0; attempt < CAS_ATTEMPTS; attempt++) {
     const listed = await readForWrite(change, attempt, (serializable) =>
@@ -52,7 +52,11 @@ export async function deregister(change: Change, lease: bigint | undefined): Pro
 const ifHeld = (key: Uint8Array, lease: bigint | undefined): Compare =>
   lease === undefined ? { ...ifAbsent(key), result: 'notEqual' } : ifLease(key, lease);
 
-async function readListed(change: Change, lease: bigint | undefined, serializable: boolean): Promise<Listed> {
+async function readListed(
+  change: InstanceWrite,
+  lease: bigint | undefined,
+  serializable: boolean,
+): Promise<Listed> {
   const { context, name, call, precondition } = change;
   const current = await readInstance(change, serializable);
   const { kv } = current;
@@ -65,7 +69,7 @@ async function readListed(change: Change, lease: bigint | undefined, serializabl
 }
 
 /** Works like `deregister`, but accepts an instance that is not listed, if the client would be permitted to delete it. */
-export async function deregisterIfListed(change: Change, lease: bigint | undefined): Promise<void> {
+export async function deregisterIfListed(change: InstanceWrite, lease: bigint | undefined): Promise<void> {
   const { context, key, call } = change;
   if (await unless('NOT_FOUND', deregister(change, lease))) return;
 
@@ -80,7 +84,7 @@ export async function deregisterIfListed(change: Change, lease: bigint | undefin
  * author is an owner that has drained already.
  */
 async function markAndDelete(
-  change: Change,
+  change: InstanceWrite,
   listed: Listed,
   isOwner: boolean,
   condition: Compare,
@@ -115,7 +119,7 @@ async function markAndDelete(
  * can still delete, so the instance is removed first.
  */
 export async function removeIfMisleading(
-  change: Change,
+  change: InstanceWrite,
   error: unknown,
   kv: KeyValue | undefined,
   wanted: StoredInstance,
@@ -133,7 +137,7 @@ export async function removeIfMisleading(
 }
 
 async function deleteIf(
-  change: Change,
+  change: InstanceWrite,
   listed: Listed,
   condition: Compare = ifModRevision(change.key, listed.kv.modRevision),
 ): Promise<Removal> {
@@ -150,7 +154,7 @@ async function deleteIf(
 /** Returns the lease that ends with the instance's key. The keys of a check are under the lease too, and `releaseCheck` ends that. */
 const findRelease = ({ kv, stored }: Listed) => (kv.lease === 0n || stored?.check ? undefined : kv.lease);
 
-async function releaseCheck(change: Change, { kv, stored }: Listed): Promise<void> {
+async function releaseCheck(change: InstanceWrite, { kv, stored }: Listed): Promise<void> {
   if (!stored?.check) return;
 
   await deleteCheckKeys(change, 0, stored.check);

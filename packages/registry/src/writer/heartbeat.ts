@@ -4,14 +4,14 @@ import { type Heartbeat, leaseIdFromHex } from '@muster/contract';
 import type { KeyValue } from '@muster/kv';
 import { checkWellFormed, decodeStored, type StoredInstance } from '@muster/services';
 import { diffHeartbeat, updateDocument } from '../store/instances.ts';
-import { awaitNextAttempt, type Change, putIf, readInstance } from './compare-and-set.ts';
+import { awaitNextAttempt, type InstanceWrite, putIf, readInstance } from './compare-and-set.ts';
 import { removeIfMisleading } from './deregister.ts';
 import { expired, takenOver, takesNoLease } from './errors.ts';
 import { renewIfLate } from './leases.ts';
 import type { Registered } from './register.ts';
 
 /** See `Registry.heartbeat`. At the leader, a heartbeat that reports nothing is one read, which also renews the lease. */
-export async function heartbeat(change: Change, beat: Heartbeat): Promise<Registered> {
+export async function heartbeat(change: InstanceWrite, beat: Heartbeat): Promise<Registered> {
   const { context, writer, name, key, call } = change;
   checkWellFormed(beat);
   const own = beat.leaseId === undefined ? undefined : leaseIdFromHex(beat.leaseId);
@@ -38,14 +38,14 @@ export async function heartbeat(change: Change, beat: Heartbeat): Promise<Regist
   }
 }
 
-async function isPermanent(change: Change): Promise<boolean> {
+async function isPermanent(change: InstanceWrite): Promise<boolean> {
   const { kv } = await readInstance(change);
   await change.context.yieldToParse(kv, change.call);
   return kv?.lease === 0n && decodeStored(kv.value)?.permanent === true;
 }
 
 /** Resolves as `putIf` does, or with `undefined` if the report is not worth a write. Only the current document shows that. */
-async function storeReport(change: Change, beat: Heartbeat, kv: KeyValue) {
+async function storeReport(change: InstanceWrite, beat: Heartbeat, kv: KeyValue) {
   const { context, call } = change;
   await context.yieldToParse(kv, call);
   const before = decodeStored(kv.value);

@@ -5,10 +5,10 @@ import { idToHex, KvError } from '@muster/contract';
 import type { KeyValue } from '@muster/kv';
 import type { StoredInstance } from '@muster/services';
 import { implicitLeaseId, readLeaseLocally, revokeUnused } from '@muster/store-access';
-import type { Change } from './compare-and-set.ts';
+import type { InstanceWrite } from './compare-and-set.ts';
 import { notRevokedYet } from './errors.ts';
 
-export type Lease = { readonly lease: bigint; readonly ttlSeconds: number };
+export type InstanceLease = { readonly lease: bigint; readonly ttlSeconds: number };
 
 /** The first and the longest pause while a registration waits for the revoke of its expired lease. */
 const REVOKE_PAUSE_MS = 25;
@@ -16,12 +16,12 @@ const REVOKE_PAUSE_MS_MAX = 400;
 
 /** Renews and returns the current lease if the registration can keep it. */
 export async function renewOwnLease(
-  { context, call }: Change,
+  { context, call }: InstanceWrite,
   kv: KeyValue,
   before: StoredInstance | undefined,
   wanted: bigint | undefined,
   ttlSeconds: number,
-): Promise<Lease | undefined> {
+): Promise<InstanceLease | undefined> {
   // A lease's TTL is fixed, so a new TTL needs a new lease. If the caller names a lease with a longer TTL, `reuseLease` checks that lease.
   const isNamedAndShort = wanted !== undefined && (before?.ttl ?? ttlSeconds) < ttlSeconds;
   if (before?.ttl !== ttlSeconds && !isNamedAndShort) return undefined;
@@ -34,11 +34,11 @@ export async function renewOwnLease(
  * has expired, after a pause for the leader to revoke it.
  */
 export async function reuseLease(
-  change: Change,
+  change: InstanceWrite,
   wanted: bigint,
   ttlSeconds: number,
   attempt: number,
-): Promise<Lease | undefined> {
+): Promise<InstanceLease | undefined> {
   const { context, call } = change;
   const renewed = await context.api.leaseKeepAlive({ id: wanted }, call);
   // A lease with a longer TTL may come from a client that guessed the id, and would keep a dead instance registered.
@@ -59,7 +59,7 @@ export async function reuseLease(
 }
 
 /** Returns the TTL that the store would grant. A store raises a short TTL to its own minimum, which only a grant reveals. */
-async function findGrantedTtl(change: Change, ttlSeconds: number): Promise<number> {
+async function findGrantedTtl(change: InstanceWrite, ttlSeconds: number): Promise<number> {
   const { context, key, call } = change;
   const trial = await context.api.leaseGrant({ id: implicitLeaseId(context.prng, key), ttlSeconds }, call);
   await revokeUnused(context, trial.id, call);
@@ -75,7 +75,7 @@ const RENEW_AFTER_MS = 250;
  * requests from the caller's address. Then `lease` is renewed unchecked, as the caller could do itself.
  */
 export function renewIfLate<T>(
-  { context, key, call }: Change,
+  { context, key, call }: InstanceWrite,
   lease: bigint | undefined,
   read: Promise<T>,
 ): Promise<T> {

@@ -1,5 +1,5 @@
 import { type InstancePut, isLocal, isLoopback } from '@muster/contract';
-import type { CallOptions, EtcdApi } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions } from '@muster/kv';
 
 /** A registration is answered without the warning rather than late. */
 const MEMBERS_TIMEOUT_MS = 500;
@@ -20,7 +20,7 @@ function areLocal(urls: readonly string[]): boolean {
 export async function loopbackWarning(
   api: EtcdApi,
   { url, address }: InstancePut,
-  call: CallOptions,
+  call: EtcdCallOptions,
 ): Promise<string | undefined> {
   const target = url ?? address;
   if (target === undefined || !isLoopback(target)) return undefined;

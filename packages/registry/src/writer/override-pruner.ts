@@ -2,7 +2,7 @@
 
 import { type Steps, setRecent, sortInSteps, utf8Text } from '@muster/base';
 import { ifAbsent } from '@muster/contract';
-import type { CallOptions, ResponseHeader } from '@muster/kv';
+import type { EtcdCallOptions, ResponseHeader } from '@muster/kv';
 import {
   type InstanceId,
   instanceKey,
@@ -41,7 +41,7 @@ export class OverridePruner {
    * Counts a new override, and when it is due deletes the oldest overrides of the service's unregistered instances, beyond
    * `UNREGISTERED_MAX`. It never rejects, because a later override prunes again.
    */
-  async noteOverride({ ns, service }: ServiceId, call: CallOptions): Promise<void> {
+  async noteOverride({ ns, service }: ServiceId, call: EtcdCallOptions): Promise<void> {
     const name = `${ns}/${service}`;
     const credit = this.#credits.get(name) ?? 0;
     setRecent(this.#credits, name, credit > 0 ? credit - 1 : UNREGISTERED_MAX, SERVICES_MAX);
@@ -55,7 +55,7 @@ export class OverridePruner {
   }
 
   /** Returns the service's new credit. */
-  async #prune(service: ServiceId, call: CallOptions): Promise<number> {
+  async #prune(service: ServiceId, call: EtcdCallOptions): Promise<number> {
     const { orphans, instances } = await this.#list(service, call);
     const sorting: Steps<Orphan[]> = sortInSteps(orphans, (a, b) => b.modRevision - a.modRevision);
     const surplus = (await this.#context.scheduler.run(sorting, call.caller)).slice(UNREGISTERED_MAX);
@@ -69,7 +69,7 @@ export class OverridePruner {
   }
 
   /** The keys need not be current, because a deletion compares the instance's key. */
-  async #list({ ns, service }: ServiceId, call: CallOptions) {
+  async #list({ ns, service }: ServiceId, call: EtcdCallOptions) {
     const options = { span: serviceSpan(ns, service), keysOnly: true, serializable: true };
     const registered = new Set<string>();
     const orphans: Orphan[] = [];
@@ -93,7 +93,7 @@ export class OverridePruner {
 export async function deleteOrphanedOverride(
   { api }: StoreContext,
   name: InstanceId,
-  call: CallOptions,
+  call: EtcdCallOptions,
 ): Promise<ResponseHeader | undefined> {
   const { header, succeeded, responses } = await api.txn(
     {

@@ -9,7 +9,7 @@ import {
   KvError,
   unless,
 } from '@muster/contract';
-import type { CallOptions, Compare, KeyValue, KeyWrite, ResponseHeader } from '@muster/kv';
+import type { Compare, EtcdCallOptions, KeyValue, KeyWrite, ResponseHeader } from '@muster/kv';
 import {
   checkValues,
   checkWellFormed,
@@ -23,7 +23,13 @@ import {
 } from '@muster/services';
 import { encodeStored, isSameOverride, updateDocument } from '../store/instances.ts';
 import { buildAuthor } from './authors.ts';
-import { awaitNextAttempt, type Change, putIf, readForWrite, readInstance } from './compare-and-set.ts';
+import {
+  awaitNextAttempt,
+  type InstanceWrite,
+  putIf,
+  readForWrite,
+  readInstance,
+} from './compare-and-set.ts';
 import { malformed, noSuchInstance } from './errors.ts';
 import { deleteOrphanedOverride } from './override-pruner.ts';
 
@@ -34,11 +40,12 @@ type StoredOverride = {
 };
 
 export async function readOverride(
-  { context, name, call }: Change,
+  { context, name, call }: InstanceWrite,
   serializable = false,
 ): Promise<StoredOverride> {
   const key = overrideKey(name);
-  const read = (as: CallOptions) => unless('PERMISSION_DENIED', context.api.range({ key, serializable }, as));
+  const read = (as: EtcdCallOptions) =>
+    unless('PERMISSION_DENIED', context.api.range({ key, serializable }, as));
   const own = await read(call);
   // The override also binds a caller who cannot read it. A remote cluster denies this second read too.
   const found = own ?? (await read({ ...call, internal: true }));
@@ -61,7 +68,7 @@ export function withOverride(
 }
 
 export async function patchOverride(
-  change: Change,
+  change: InstanceWrite,
   patch: InstancePatch,
 ): Promise<{ readonly header: ResponseHeader; readonly kv: KeyValue }> {
   const { context, writer, name, call } = change;
@@ -93,7 +100,7 @@ export async function patchOverride(
 }
 
 /** Reads an instance and its override, and merges the patch into that. */
-async function readPatched(change: Change, patch: InstancePatch, serializable: boolean) {
+async function readPatched(change: InstanceWrite, patch: InstancePatch, serializable: boolean) {
   const { context, name, call, precondition } = change;
   const current = await readInstance(change, serializable);
   const { header, kv } = current;
@@ -126,7 +133,7 @@ function mergePatch(before: InstanceOverride | undefined, patch: InstancePatch):
   return Object.fromEntries(kept && fields.length > 0 ? [...fields, ['reason', kept]] : fields);
 }
 
-export async function undrain(change: Change): Promise<ResponseHeader> {
+export async function undrain(change: InstanceWrite): Promise<ResponseHeader> {
   const { context, name, key, call } = change;
   const { override: { status, reason: _, ...others } = {}, unchanged } = await readOverride(change);
   if (status !== undefined) {
@@ -138,7 +145,7 @@ export async function undrain(change: Change): Promise<ResponseHeader> {
   return (await patchOverride(change, { status: null })).header;
 }
 
-export async function clearOverride(change: Change): Promise<ResponseHeader> {
+export async function clearOverride(change: InstanceWrite): Promise<ResponseHeader> {
   const { context, name, call } = change;
   const forgotten = await deleteOrphanedOverride(context, name, call);
   if (forgotten) return forgotten;

@@ -9,10 +9,16 @@ import { namesLogin, RequestLogin } from '../revocation/login-ids.ts';
 import { buildDocument, isAt, isSameDocument, trackServing } from '../store/instances.ts';
 import { type AuthoredDocument, recordAuthors } from './authors.ts';
 import { deleteCheckKeys, planCheckKeys } from './checks.ts';
-import { awaitNextAttempt, type Change, putIf, readForWrite, readInstance } from './compare-and-set.ts';
+import {
+  awaitNextAttempt,
+  type InstanceWrite,
+  putIf,
+  readForWrite,
+  readInstance,
+} from './compare-and-set.ts';
 import { removeIfMisleading } from './deregister.ts';
 import { takesNoLease } from './errors.ts';
-import { type Lease, renewIfLate, renewOwnLease, reuseLease } from './leases.ts';
+import { type InstanceLease, renewIfLate, renewOwnLease, reuseLease } from './leases.ts';
 import { readOverride, withOverride } from './overrides.ts';
 
 /** The state of a registration after a call. */
@@ -28,7 +34,7 @@ export type Registered = {
 
 type Registration = ReturnType<typeof parseRegistration>;
 
-const NO_LEASE: Lease = { lease: 0n, ttlSeconds: 0 };
+const NO_LEASE: InstanceLease = { lease: 0n, ttlSeconds: 0 };
 
 /** What one attempt has read. `listed` is the stored document, and `lasting` the operator's override. */
 type Found = Awaited<ReturnType<typeof readForOwner>>;
@@ -39,11 +45,11 @@ type Draft = {
   /** The instance's key, if the registration comes from its present owner. */
   readonly own: KeyValue | undefined;
   /** The lease that the instance keeps, which has been renewed. */
-  readonly kept: Lease | undefined;
+  readonly kept: InstanceLease | undefined;
 };
 
 /** See `Registry.register`. */
-export async function register(change: Change, fields: InstancePut): Promise<Registered> {
+export async function register(change: InstanceWrite, fields: InstancePut): Promise<Registered> {
   const { context, call } = change;
   const registration = parseRegistration(fields);
   let leftLease: bigint | undefined;
@@ -58,7 +64,7 @@ export async function register(change: Change, fields: InstancePut): Promise<Reg
 
 /** `onLeaseLeft` is called when an attempt has granted the lease that the client has named, and has written nothing. */
 async function registerWithRetries(
-  change: Change,
+  change: InstanceWrite,
   registration: Registration,
   onLeaseLeft: () => void,
 ): Promise<Registered> {
@@ -71,7 +77,7 @@ async function registerWithRetries(
   const login =
     writer.logins && namesLogin(writer.logins, call) ? new RequestLogin(writer.logins, call) : undefined;
 
-  let reused: Lease | undefined;
+  let reused: InstanceLease | undefined;
   for (let attempt = 0, pauses = 0; ; await awaitNextAttempt(change, attempt++)) {
     const read = readForWrite(change, attempt, (serializable) => readForOwner(change, serializable), isNew);
     // A repeated registration may be its owner's only renewal. But only a registration that names its lease is known to come from the owner.
@@ -89,7 +95,7 @@ async function registerWithRetries(
 /** A new instance is always written. Its override is compared too, unless the caller may not read it. */
 const isNew = ({ kv, lasting }: Found): boolean => !kv && lasting.unchanged.length > 0;
 
-async function buildDraft(change: Change, registration: Registration, found: Found): Promise<Draft> {
+async function buildDraft(change: InstanceWrite, registration: Registration, found: Found): Promise<Draft> {
   const { context, name } = change;
   const { put, ttlSeconds, lease: wanted } = registration;
   const { kv, lasting, listed } = found;
@@ -119,7 +125,7 @@ type Attempt = {
   /** What it is to get. */
   readonly draft: Draft;
   /** A lease that exists. Without one, the write grants the lease. */
-  readonly held: Lease | undefined;
+  readonly held: InstanceLease | undefined;
   /** The request's login, if this server is the one to name it. */
   readonly login: RequestLogin | undefined;
 };
@@ -133,7 +139,7 @@ type Write = AuthoredDocument & {
 };
 
 /** Writes the draft, unless the store has it already. A text says why another attempt is needed. */
-async function store(change: Change, registration: Registration, attempt: Attempt) {
+async function store(change: InstanceWrite, registration: Registration, attempt: Attempt) {
   const { context, call } = change;
   const { header, kv, listed } = attempt.found;
   const { stored, kept } = attempt.draft;
@@ -153,7 +159,11 @@ async function store(change: Change, registration: Registration, attempt: Attemp
   return { header: outcome.header, created: !kv, lease, ttlSeconds, modRevision };
 }
 
-async function planWrite(change: Change, registration: Registration, attempt: Attempt): Promise<Write> {
+async function planWrite(
+  change: InstanceWrite,
+  registration: Registration,
+  attempt: Attempt,
+): Promise<Write> {
   const { put, ttlSeconds, lease: wanted } = registration;
   const { found, draft, held, login } = attempt;
   const { stored } = draft;
@@ -175,7 +185,12 @@ function isStoredAlready(kv: KeyValue, { found, draft }: Attempt, write: Write):
   return isSameLease && isSameLogin && isSameDocument(kv, write.value, listed);
 }
 
-async function performWrite(change: Change, { ttlSeconds }: Registration, attempt: Attempt, write: Write) {
+async function performWrite(
+  change: InstanceWrite,
+  { ttlSeconds }: Registration,
+  attempt: Attempt,
+  write: Write,
+) {
   const { name, key } = change;
   const { found, draft, held, login } = attempt;
   const { kv, lasting, listed } = found;
@@ -202,7 +217,7 @@ function keepHealth(stored: StoredInstance, { health, healthReason }: StoredInst
   if (healthReason !== undefined) stored.healthReason = healthReason;
 }
 
-async function readForOwner(change: Change, serializable: boolean) {
+async function readForOwner(change: InstanceWrite, serializable: boolean) {
   const { context, call, precondition } = change;
   // The two reads share one read index. If both fail, the error about the instance is the one to report.
   const instance = readInstance(change, serializable);

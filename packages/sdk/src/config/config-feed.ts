@@ -1,6 +1,12 @@
 import type { AnswerFrame, ConfigLayer, ConfigSelection, SubFrame } from '@muster/contract';
 import { closedError, MusterError } from '../core/errors.ts';
-import type { Attachment, Connection, NamedFrame, Subscriber, Verdict } from '../transport/connection.ts';
+import type {
+  Attachment,
+  Connection,
+  FrameOutcome,
+  NamedFrame,
+  Subscriber,
+} from '../transport/connection.ts';
 
 /** The merged value of some configurations. It is plain data, which a program may save as JSON. */
 export type ConfigValue = {
@@ -94,7 +100,7 @@ export class ConfigFeed implements Subscriber {
     return { t: 'sub', id, sel: { config: { ...this.#selection, ...(tag && { tag }) } } };
   }
 
-  receive(frame: NamedFrame, source: string): Verdict {
+  receive(frame: NamedFrame, source: string): FrameOutcome {
     if (frame.t === 'end') {
       const error = MusterError.fromProblem(frame.problem ?? { retryable: true });
       if (error.retryable) this.detached(error.message);

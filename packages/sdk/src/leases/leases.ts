@@ -86,14 +86,14 @@ async function grant(options: LeasesOptions, ttl: Duration, callOptions: CallOpt
 }
 
 /** `id` has 16 hex digits. The ttl counts from `sentAtMs`, when the request was sent. */
-export type Grant = { readonly id: string; readonly ttlMs: number; readonly sentAtMs: number };
+export type GrantedLease = { readonly id: string; readonly ttlMs: number; readonly sentAtMs: number };
 
 /** The client chooses the id, so that it can safely retry a grant whose response was lost. */
 export async function requestLease(
   { restClient, clock, randomId }: Omit<LeasesOptions, 'keepAlive'>,
   ttl: Duration,
   callOptions: CallOptions,
-): Promise<Grant> {
+): Promise<GrantedLease> {
   const id = idToHex(randomId());
   const seconds = ttlSeconds(ttl);
   const sentAtMs = clock.nowMs();

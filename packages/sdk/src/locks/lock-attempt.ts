@@ -4,7 +4,7 @@ import type { Logger } from '../core/events.ts';
 import { CALL_TIMEOUT_MS, LOCK_CALL_MS, LOCK_RELEASE_MS, LOCK_WATCH_AFTER_MS } from '../core/limits.ts';
 import type { KeepAliveManager } from '../leases/keep-alive.ts';
 import type { LossReason } from '../leases/lease-session.ts';
-import { type Grant, revokeLease } from '../leases/leases.ts';
+import { type GrantedLease, revokeLease } from '../leases/leases.ts';
 import type { RestClient } from '../transport/rest-client.ts';
 import { type LockAction, type LockEvent, LockSession } from './lock-session.ts';
 import type { Contender, LockStore } from './lock-store.ts';
@@ -64,7 +64,7 @@ export class LockAttempt implements Lock {
   place = 0;
 
   /** @param deadlineMs when to give up waiting */
-  constructor(options: LockAttemptOptions, contender: Contender, lease: Grant, deadlineMs: number) {
+  constructor(options: LockAttemptOptions, contender: Contender, lease: GrantedLease, deadlineMs: number) {
     this.#options = options;
     this.#contender = contender;
     this.name = contender.name;

@@ -1,6 +1,6 @@
 import { LOCK_MARGIN } from '../core/limits.ts';
 import { LeaseSession, type LossReason } from '../leases/lease-session.ts';
-import type { Grant } from '../leases/leases.ts';
+import type { GrantedLease } from '../leases/leases.ts';
 
 /** The lease of a lock. Its holder treats it as lost shortly before the registry can expire it. */
 class LockLease extends LeaseSession {
@@ -10,13 +10,13 @@ class LockLease extends LeaseSession {
 }
 
 /** An entry in a lock's queue. */
-export type QueueEntry = { readonly key: string; readonly createRevision: number };
+export type LockEntry = { readonly key: string; readonly createRevision: number };
 
 export type LockEvent =
   /** The contender's key was written. */
   | { readonly type: 'entered'; readonly createRevision: number; readonly isAlone: boolean }
   /** The queue was read. `before` is the predecessor, and `isThere` tells whether the contender's key still exists. */
-  | { readonly type: 'looked'; readonly isThere: boolean; readonly before: QueueEntry | undefined }
+  | { readonly type: 'looked'; readonly isThere: boolean; readonly before: LockEntry | undefined }
   /** The contender has taken a place of the semaphore. */
   | { readonly type: 'taken'; readonly fence: number; readonly place: number }
   /** The predecessor has left, or a place may be free. */
@@ -32,7 +32,7 @@ export type LockEvent =
 
 export type LockAction =
   | { readonly type: 'look'; readonly createRevision: number }
-  | { readonly type: 'awaitLeaving'; readonly of: QueueEntry }
+  | { readonly type: 'awaitLeaving'; readonly of: LockEntry }
   | { readonly type: 'takePlace'; readonly createRevision: number }
   | { readonly type: 'awaitPlace' }
   | { readonly type: 'hold'; readonly fence: number; readonly place: number }
@@ -61,7 +61,7 @@ export class LockSession {
   #state: State = 'entering';
   #createRevision = 0;
 
-  constructor({ ttlMs, sentAtMs, hasPlaces }: Omit<Grant, 'id'> & { readonly hasPlaces: boolean }) {
+  constructor({ ttlMs, sentAtMs, hasPlaces }: Omit<GrantedLease, 'id'> & { readonly hasPlaces: boolean }) {
     this.lease = new LockLease(ttlMs, sentAtMs);
     this.#hasPlaces = hasPlaces;
   }

@@ -7,7 +7,7 @@ import { type Entry, toEntry } from '../kv/entry.ts';
 import type { Kv } from '../kv/kv.ts';
 import { type CallOptions, getJson, type RestClient } from '../transport/rest-client.ts';
 import type { WatchSelector } from '../watch/kv-watch.ts';
-import type { QueueEntry } from './lock-session.ts';
+import type { LockEntry } from './lock-session.ts';
 
 /** `places` is the size of a semaphore. A lock has none. */
 export type LockName = { readonly name: string; readonly places?: number | undefined };
@@ -63,7 +63,7 @@ export class LockStore {
     contender: Contender,
     createRevision: number,
     options: CallOptions,
-  ): Promise<{ readonly isThere: boolean; readonly before: QueueEntry | undefined }> {
+  ): Promise<{ readonly isThere: boolean; readonly before: LockEntry | undefined }> {
     const key = getQueueKey(contender);
     const queue = getQueuePrefix(contender);
     let isThere = false;
@@ -107,7 +107,7 @@ export class LockStore {
   }
 
   /** A key that was written without its lease is gone too, because other contenders no longer count it. */
-  untilGone({ key, createRevision }: QueueEntry, signal: AbortSignal): Promise<void> {
+  untilGone({ key, createRevision }: LockEntry, signal: AbortSignal): Promise<void> {
     const isGone = (present: EntriesByKey): boolean => {
       const entry = present.get(key);
       return entry?.createRevision !== createRevision || !isQueueEntry(key.replace(/[^/=]*$/, ''))(entry);

@@ -1,13 +1,13 @@
 import {
   buildLaneHeaders,
-  type Call,
-  type CallOptions,
   DECODING,
   type Decoded,
   DispatcherCall,
+  type DispatcherCallOptions,
   isCorrupt,
   readHeader,
   readLane,
+  type ServiceCall,
   type ServicePool,
 } from '@muster/calls';
 import { DEFAULT_NAMESPACE } from '@muster/contract';
@@ -83,7 +83,7 @@ export class CallsByName {
   };
 
   /** Starts a call in `pool`, or else as soon as the instances of the service are known. */
-  readonly start = (service: string, call: Call, pool?: ServicePool): void => {
+  readonly start = (service: string, call: ServiceCall, pool?: ServicePool): void => {
     call.lane ??= this.getLane();
     call.incomingTrace = getIncomingTrace();
     for (const { onCall } of this.#integrations) onCall?.(service, call);
@@ -104,7 +104,7 @@ export class CallsByName {
     this.#called.forget(service);
   }
 
-  /** Puts `caller` on the map as a caller of `service`, ahead of the first `Call` that names that caller. */
+  /** Puts `caller` on the map as a caller of `service`, ahead of the first `ServiceCall` that names that caller. */
   declare(service: string, caller: string): void {
     this.#views.reporter?.declare(service, caller);
   }
@@ -177,7 +177,7 @@ export class CallsByName {
     await this.#views.close();
   }
 
-  #createDispatch(start: (call: Call, options: CallOptions) => void): Dispatch {
+  #createDispatch(start: (call: ServiceCall, options: DispatcherCallOptions) => void): Dispatch {
     const dispatch: Dispatch = (options, handler) => {
       start(new DispatcherCall(options, handler), options);
       return true;
@@ -222,11 +222,11 @@ export class CallsByName {
       const own = (init as { dispatcher?: Dispatcher } | undefined)?.dispatcher;
       let responded: Promise<Response>;
       const dispatcher = {
-        dispatch: (request: CallOptions, handler: Dispatcher.DispatchHandler & Decoded) => {
+        dispatch: (request: DispatcherCallOptions, handler: Dispatcher.DispatchHandler & Decoded) => {
           if (own && !isByName(request.origin)) return own.dispatch(request, handler);
           handler[DECODING] = () => isCorrupt(responded);
           return dispatch(
-            affinity === undefined ? request : ({ ...request, affinity } as CallOptions),
+            affinity === undefined ? request : ({ ...request, affinity } as DispatcherCallOptions),
             handler,
           );
         },

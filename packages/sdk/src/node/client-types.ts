@@ -1,6 +1,6 @@
 /** What the client for Node offers beyond the one for browsers. */
 
-import type { Explanation, Session } from '@muster/calls';
+import type { Explanation, StickySession } from '@muster/calls';
 import type { RouteRule } from '@muster/contract';
 import type { Client as CommonClient } from '../client.ts';
 import type { Off } from '../core/events.ts';
@@ -98,7 +98,7 @@ export interface LowLevelView {
     end(status: number): void;
   };
   /** Tells how to remove and add a session's prefix, if the rules have `affinity`. Names of headers are in lowercase. */
-  readSession(headers: Readonly<Record<string, string>>): Session | undefined;
+  readSession(headers: Readonly<Record<string, string>>): StickySession | undefined;
 }
 
 /** What a client that sends its own requests needs in order to pass lanes on. */

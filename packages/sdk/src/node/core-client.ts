@@ -9,7 +9,7 @@ import { diagnose } from '../transport/diagnosis.ts';
 import { DynamicEndpoints } from '../transport/endpoints.ts';
 import type { Tls } from './process/environment.ts';
 import { nodeClock } from './process/node-clock.ts';
-import type { Registry } from './process/project.ts';
+import type { DefaultRegistry } from './process/project.ts';
 import { explainFailure } from './transport/network-errors.ts';
 import { createUndiciTransport } from './transport/undici-transport.ts';
 
@@ -25,7 +25,7 @@ export type CoreClient = ReturnType<typeof createCoreClient>;
 export function createCoreClient(
   options: ConnectOptions,
   socketOptions: SocketOptions | (() => SocketOptions),
-  registry?: Partial<Pick<Registry, 'members' | 'refusal'>>,
+  registry?: Partial<Pick<DefaultRegistry, 'members' | 'refusal'>>,
 ) {
   const prng = new Prng(String(randomId()));
   const transport = createUndiciTransport(socketOptions, registry?.refusal);

@@ -2,7 +2,7 @@
 export { type Position, parseCursor } from '../watch/cursor.ts';
 export { SERVICE_SHAPE } from '../watch/item-shapes.ts';
 export { SOCKET_CONTEXTS, type SocketContext } from '../watch/socket-context.ts';
-export { Subscription } from '../watch/subscription.ts';
+export { WatchSubscription } from '../watch/subscription.ts';
 export type { SessionBatch } from '../watch/watch-session.ts';
 export { createTlsReader, readAuth } from './process/environment.ts';
 export { nodeClock } from './process/node-clock.ts';

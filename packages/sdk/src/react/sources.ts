@@ -9,7 +9,7 @@ import { type Entry, toEntry } from '../kv/entry.ts';
 import { checkName, type DiscoverOptions, type Instance, LiveServiceView } from '../services/service-view.ts';
 import { CONSOLE } from '../transport/slow-call-warnings.ts';
 import { KV_SHAPE } from '../watch/item-shapes.ts';
-import { Subscription } from '../watch/subscription.ts';
+import { WatchSubscription } from '../watch/subscription.ts';
 import type { Open } from './live-store.ts';
 
 export type Instances = { readonly instances: readonly Instance[]; readonly all: readonly Instance[] };
@@ -56,7 +56,7 @@ export function keySource(key: string): Open<Entry<RawValue> | null> {
     let cause: string | undefined = '';
     let error: MusterError | undefined;
     const answered = Promise.withResolvers<void>();
-    const subscription: Subscription<KvItem, KvEvent> = new Subscription(
+    const subscription: WatchSubscription<KvItem, KvEvent> = new WatchSubscription(
       { ...parts, selection: { kv: { key } }, shape: KV_SHAPE, snapshot: true, keepItems: false },
       {
         onBatch(batch) {

@@ -26,7 +26,7 @@ import type { Connection } from '../transport/connection.ts';
 import { JSON_HEADERS, parseJsonBody, type RestClient } from '../transport/rest-client.ts';
 import { CONSOLE } from '../transport/slow-call-warnings.ts';
 import { KV_SHAPE } from '../watch/item-shapes.ts';
-import { Subscription } from '../watch/subscription.ts';
+import { WatchSubscription } from '../watch/subscription.ts';
 import {
   type InstanceDocument,
   type RegistrationAction,
@@ -95,7 +95,7 @@ export class Reconciler {
   readonly #options: RegistrarOptions;
   readonly #session: RegistrationSession;
   readonly #listeners = new Listeners<RegistrationEvent>();
-  #watch: Subscription<KvItem, KvEvent> | undefined;
+  #watch: WatchSubscription<KvItem, KvEvent> | undefined;
   readonly #actions: RegistrationAction[] = [];
   readonly #noMorePuts = new AbortController();
   #waiters: Waiter[] = [];
@@ -300,12 +300,12 @@ export class Reconciler {
     this.#left?.resolve();
   }
 
-  #watchOwnKey(): Subscription<KvItem, KvEvent> {
+  #watchOwnKey(): WatchSubscription<KvItem, KvEvent> {
     const { pickConnection, clock, prng, warnings = CONSOLE, namespace = DEFAULT_NAMESPACE } = this.#options;
     const key = servicesPrefix(toLaneNamespace(namespace, this.#session.desired.lane), this.name) + this.id;
     const selection = { kv: { key, keysOnly: true } };
     const connection = (this.connection ??= pickConnection());
-    return new Subscription(
+    return new WatchSubscription(
       { connection, clock, selection, shape: KV_SHAPE, snapshot: true, keepItems: false },
       {
         onBatch: (batch) => {

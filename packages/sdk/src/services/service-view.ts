@@ -7,7 +7,7 @@ import { Listeners, type Off } from '../core/events.ts';
 import { checkEvent, checkOptions } from '../core/options.ts';
 import { SERVICE_SHAPE } from '../watch/item-shapes.ts';
 import type { SocketContext } from '../watch/socket-context.ts';
-import { Subscription } from '../watch/subscription.ts';
+import { WatchSubscription } from '../watch/subscription.ts';
 import type { SessionBatch, SessionStatus } from '../watch/watch-session.ts';
 import { isSameList, listToCall } from './list-to-call.ts';
 
@@ -144,7 +144,7 @@ export class LiveServiceView implements InternalView {
   readonly #changes = new Listeners<Diff>();
   readonly #staleness = new Listeners<Stale>();
   readonly #ready: PromiseWithResolvers<void> = Promise.withResolvers();
-  readonly #subscription: Subscription<WireInstance, ServiceEvent>;
+  readonly #subscription: WatchSubscription<WireInstance, ServiceEvent>;
   /** These cache `all` and `instances` until the next change. */
   #all: readonly Instance[] | undefined;
   #toCall: readonly Instance[] | undefined;
@@ -157,7 +157,7 @@ export class LiveServiceView implements InternalView {
     this.stale = { since: new Date(this.#clock.wallMs()), cause: 'not loaded yet' };
     this.#ready.promise.catch(() => {});
     const ns = options.namespace !== undefined && { ns: options.namespace };
-    this.#subscription = new Subscription(
+    this.#subscription = new WatchSubscription(
       {
         ...options,
         selection: { service: { name, ...ns, ...filter } },

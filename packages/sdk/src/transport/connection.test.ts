@@ -6,7 +6,7 @@ import type { Problem, SubFrame } from '@muster/contract';
 import { FakeTransport } from '../../test/fake-transport.ts';
 import { MusterError } from '../core/errors.ts';
 import { type ConnectionStatus, SILENT_LOGGER } from '../core/events.ts';
-import { Connection, type NamedFrame, type Subscriber, type Verdict } from './connection.ts';
+import { Connection, type FrameOutcome, type NamedFrame, type Subscriber } from './connection.ts';
 import { Endpoints } from './endpoints.ts';
 import type { Tokens } from './tokens.ts';
 import type { Transport } from './transport.ts';
@@ -15,13 +15,13 @@ class Recorder implements Subscriber {
   readonly frames: NamedFrame[] = [];
   readonly bookmarks: number[] = [];
   readonly causes: string[] = [];
-  verdict: Verdict = 'ok';
+  verdict: FrameOutcome = 'ok';
 
   subscribe(id: string): SubFrame {
     return { t: 'sub', id, sel: { kv: { prefix: '' } } };
   }
 
-  receive(frame: NamedFrame): Verdict {
+  receive(frame: NamedFrame): FrameOutcome {
     this.frames.push(frame);
     return this.verdict;
   }

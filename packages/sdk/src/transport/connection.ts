@@ -17,14 +17,14 @@ import { type TransportError, UPGRADE } from './transport.ts';
 export type NamedFrame = Extract<ServerFrame, { readonly id: string }>;
 
 /** What to do after a frame: continue, resubscribe after a backoff, or leave this member. */
-export type Verdict = 'ok' | 'again' | { readonly violation: string };
+export type FrameOutcome = 'ok' | 'again' | { readonly violation: string };
 
 /** A subscription as the connection sees it. It is resubscribed on each new socket. */
 export interface Subscriber {
   /** Returns the `sub` frame, or `undefined` to wait for `Attachment.subscribe`. */
   subscribe(id: string, epoch: string): SubFrame | undefined;
   /** `source` is the frame's text, in which long numbers still have their digits. */
-  receive(frame: NamedFrame, source: string): Verdict;
+  receive(frame: NamedFrame, source: string): FrameOutcome;
   bookmark(rev: number): void;
   /** The socket is gone; `subscribe` follows when there is another. */
   detached(cause: string): void;

@@ -13,7 +13,7 @@ import { HEARTBEAT_GRACE_MS, PING_TIMEOUT_MS } from '../core/limits.ts';
 import type { Tokens } from './tokens.ts';
 import type { RequestHeaders, Socket, Transport, TransportError } from './transport.ts';
 
-export type Welcome = Extract<ServerFrame, { readonly t: 'welcome' }>;
+type WelcomeFrame = Extract<ServerFrame, { readonly t: 'welcome' }>;
 type Renewed = Extract<ServerFrame, { readonly t: 'renewed' }>;
 
 export type SessionHandlers = {
@@ -47,7 +47,7 @@ export class SocketSession {
   #socket: Socket | undefined;
   /** Ends the attempt, so that the next one can be admitted. */
   #release: (() => void) | undefined;
-  declare welcome: Welcome | undefined;
+  declare welcome: WelcomeFrame | undefined;
   #gone = false;
   /** Whether the socket ever opened. */
   opened = false;
@@ -196,7 +196,7 @@ export class SocketSession {
       this.#handlers.onWelcome();
     } else if (frame.t === 'renewed') this.onRenewed?.(frame);
     else if (frame.t === 'trial') this.onTrial?.(frame);
-    else if (frame.t === 'limits') Object.assign((this.welcome as Welcome).limits, frame);
+    else if (frame.t === 'limits') Object.assign((this.welcome as WelcomeFrame).limits, frame);
     else this.#handlers.onFrame(frame, text);
     // Bookmarks trigger the pings, because browsers throttle the timers of a hidden tab.
     if (frame.t === 'bm' && this.#clock.nowMs() - this.#lastSentMs >= (this.welcome?.heartbeatMs ?? 0) / 2)

@@ -2,7 +2,13 @@ import type { ClusterState, SubFrame } from '@muster/contract';
 import { closedError } from '../core/errors.ts';
 import { Listeners, type Off } from '../core/events.ts';
 import { checkEvent } from '../core/options.ts';
-import type { Attachment, Connection, NamedFrame, Subscriber, Verdict } from '../transport/connection.ts';
+import type {
+  Attachment,
+  Connection,
+  FrameOutcome,
+  NamedFrame,
+  Subscriber,
+} from '../transport/connection.ts';
 
 /** The members, leader and term, as the connected member sees them. */
 export interface ClusterView extends AsyncDisposable {
@@ -44,7 +50,7 @@ export class LiveClusterView implements ClusterView, Subscriber {
     return { t: 'sub', id, sel: { cluster: {} } };
   }
 
-  receive(frame: NamedFrame): Verdict {
+  receive(frame: NamedFrame): FrameOutcome {
     if (frame.t === 'end') return 'again';
     if (frame.t !== 'cluster') return 'ok';
     const { members, leader, term, revision } = frame;

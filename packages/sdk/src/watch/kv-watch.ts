@@ -9,7 +9,7 @@ import { decodeKey, type Entry, parseKeyIdentity, toEntry } from '../kv/entry.ts
 import type { Connection } from '../transport/connection.ts';
 import { type Cursor, type Position, parseCursor, toCursor } from './cursor.ts';
 import { KV_SHAPE } from './item-shapes.ts';
-import { Subscription } from './subscription.ts';
+import { WatchSubscription } from './subscription.ts';
 import type { KeyMapClass, SessionBatch, SessionChange, SessionStatus } from './watch-session.ts';
 
 /** Selects one key, a prefix or a half-open range. A plain string is a prefix. */
@@ -135,7 +135,7 @@ const WATCH_OPTIONS = { from: 1, snapshot: 1, previous: 1, repair: 1, codec: 1, 
 
 export class KvWatch<T> implements Watch<T> {
   declare readonly ready: Promise<Cursor>;
-  readonly #subscription: Subscription<KvItem, KvEvent>;
+  readonly #subscription: WatchSubscription<KvItem, KvEvent>;
   readonly #codec: Codec<T>;
   readonly #queue: WaitingBatch[] = [];
   readonly #ready: PromiseWithResolvers<Cursor> = Promise.withResolvers();
@@ -166,7 +166,7 @@ export class KvWatch<T> implements Watch<T> {
       ...(typeof selector === 'string' ? { prefix: selector } : selector),
       ...(previous && { prevKv: true }),
     };
-    this.#subscription = new Subscription(
+    this.#subscription = new WatchSubscription(
       { ...context, selection: { kv }, shape: KV_SHAPE, snapshot, repair, keepItems: previous, from },
       {
         onBatch: (batch) => this.#push(batch),

@@ -2,7 +2,13 @@ import type { Clock } from '@muster/base';
 import type { SubFrame } from '@muster/contract';
 import { closedError, type MusterError } from '../core/errors.ts';
 import { BURST_CHANGES, BURST_PAUSE_MS, VIEW_CREDIT, WATCH_CREDIT } from '../core/limits.ts';
-import type { Attachment, Connection, NamedFrame, Subscriber, Verdict } from '../transport/connection.ts';
+import type {
+  Attachment,
+  Connection,
+  FrameOutcome,
+  NamedFrame,
+  Subscriber,
+} from '../transport/connection.ts';
 import type { Position } from './cursor.ts';
 import {
   type Item,
@@ -30,7 +36,7 @@ type SubscriptionOptions<I, E> = Omit<WatchSessionOptions<I, E>, 'credit' | 'rep
 };
 
 /** Connects a watch session to the client's socket. It passes outputs to the handlers and sends acknowledgements back. */
-export class Subscription<I extends Item, E> implements Subscriber {
+export class WatchSubscription<I extends Item, E> implements Subscriber {
   readonly #session: WatchSession<I, E>;
   readonly #handlers: SubscriptionHandlers<I>;
   readonly #clock: Clock;
@@ -125,12 +131,12 @@ export class Subscription<I extends Item, E> implements Subscriber {
     this.#handle(this.#session.bookmark(rev));
   }
 
-  receive(frame: NamedFrame): Verdict {
+  receive(frame: NamedFrame): FrameOutcome {
     if (frame.t === 'routing') this.#handlers.onRouting?.(frame);
     return this.#handle(this.#session.receive(frame as Parameters<WatchSession<I, E>['receive']>[0]));
   }
 
-  #handle(outputs: ReturnType<WatchSession<I, E>['receive']>): Verdict {
+  #handle(outputs: ReturnType<WatchSession<I, E>['receive']>): FrameOutcome {
     for (const output of outputs) {
       switch (output.type) {
         case 'batch':

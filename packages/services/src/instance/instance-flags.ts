@@ -3,10 +3,10 @@ import { createObject } from '@muster/base';
 import { socketAddress } from '@muster/contract';
 import {
   checkValue,
-  type Field,
   FieldError,
   type Fields,
   INSTANCE_FIELDS,
+  type InstanceField,
   NAME_FIELDS,
 } from './instance-schema.ts';
 
@@ -35,12 +35,12 @@ const SEPARATORS = {
 const HEADER_PREFIX = 'headers.';
 
 /** Returns the variable of a field, which is named after its flag: MUSTER_ZONE, MUSTER_META, and MUSTER_TAGS for a list. */
-export function formatVariable(name: string, { flag = name, type }: Field): string {
+export function formatVariable(name: string, { flag = name, type }: InstanceField): string {
   return `MUSTER_${flag.toUpperCase().replaceAll('-', '_')}${type === 'list' ? 'S' : ''}`;
 }
 
 /** Converts the texts of a flag, which may have been repeated. What does not convert stays text, for the rule to refuse. */
-export function parseFieldTexts({ type }: Field, texts: readonly string[]): unknown {
+export function parseFieldTexts({ type }: InstanceField, texts: readonly string[]): unknown {
   const last = texts.at(-1) as string;
   if (type === 'text') return last;
   if (type === 'list') return texts;

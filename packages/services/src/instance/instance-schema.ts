@@ -26,7 +26,7 @@ import { REGISTRATION_TTL_MS } from './instance.ts';
 import { isInstanceHost, isInstanceUrl } from './instance-address.ts';
 
 /** A field or a filter. */
-export type Field = {
+export type InstanceField = {
   /** How a flag or a variable spells the value. The items of `words` contain no commas. */
   readonly type: 'text' | 'number' | 'boolean' | 'list' | 'words' | 'map' | 'check';
   /** The name of its flag, if that is not the field's. */
@@ -38,7 +38,7 @@ export type Field = {
   accepts(value: unknown): boolean;
 };
 
-export type Fields = Readonly<Record<string, Field>>;
+export type Fields = Readonly<Record<string, InstanceField>>;
 
 /** The keywords of JSON Schema that `fromSchema` applies. */
 type Schema = TextSchema | WordSchema | NumberSchema | ListSchema | MapSchema | { readonly type: 'boolean' };
@@ -189,7 +189,7 @@ export const INSTANCE_FIELDS = {
       isMap(check) && Object.keys(check).every((name) => CHECK_MEMBERS.includes(name as never)),
     help: 'A health check, such as http=/healthz,interval=5s,headers.Host=shop.example or tcp or grpc.',
   },
-} satisfies Record<keyof InstancePut, Field>;
+} satisfies Record<keyof InstancePut, InstanceField>;
 
 /** An instance is selected if it passes all filters that are given. */
 export const INSTANCE_FILTERS = {
@@ -221,7 +221,7 @@ export const INSTANCE_FILTERS = {
     flag: 'meta',
     help: 'Only instances with this metadata, such as team=blue.',
   },
-} satisfies Record<keyof InstanceFilter, Field>;
+} satisfies Record<keyof InstanceFilter, InstanceField>;
 
 /** A bad value. Its message is the sentence that every front end shows, such as `port: expected …, got 0`. */
 export class FieldError extends KvError {
@@ -240,7 +240,7 @@ export class FieldError extends KvError {
 }
 
 /** Throws a `FieldError` unless `field` accepts the value. */
-export function checkValue(name: string, field: Field, value: unknown, where?: string): void {
+export function checkValue(name: string, field: InstanceField, value: unknown, where?: string): void {
   if (field.accepts(value)) return;
   // A check may hold a secret, also under a misspelled name.
   const shown = field.type === 'check' && isMap(value) ? Object.keys(value) : value;
@@ -253,7 +253,7 @@ export function checkValues(fields: Fields, values: object, where?: string): voi
   for (const name in values) {
     const value = (values as Record<string, unknown>)[name];
     if (value !== undefined && Object.hasOwn(fields, name))
-      checkValue(name, fields[name] as Field, value, where);
+      checkValue(name, fields[name] as InstanceField, value, where);
   }
 }
 
@@ -277,7 +277,7 @@ function isWellFormed(value: unknown): boolean {
  * What an instance says about itself, validated. `ttlSeconds` and `lease` count instead of the `ttl` and `leaseId` in
  * `put`, unless that is `permanent`. A `check` has its defaults filled in.
  */
-export type Registration = {
+export type ParsedRegistration = {
   readonly put: InstancePut;
   readonly ttlSeconds: number;
   /** The lease is granted unless it exists. By default the registry chooses its id. */
@@ -291,7 +291,7 @@ export type Registration = {
  * parseRegistration({ url: 'http://10.0.0.7:8080', ttl: '1m' }).ttlSeconds; // 60
  * parseRegistration({ port: 0 }); // throws "port: expected a whole number from 1 to 65535, got 0"
  */
-export function parseRegistration(body: unknown): Registration {
+export function parseRegistration(body: unknown): ParsedRegistration {
   if (!isMap(body))
     throw new KvError('BAD_REQUEST', { detail: 'expected an object with the fields of an instance' });
   for (const name in body)
@@ -324,11 +324,11 @@ export function parseRegistration(body: unknown): Registration {
   return { put: { ...put, check }, ttlSeconds, lease };
 }
 
-function text(expected: string, accepts: (text: string) => boolean): Field {
+function text(expected: string, accepts: (text: string) => boolean): InstanceField {
   return { type: 'text', expected, accepts: (value) => typeof value === 'string' && accepts(value) };
 }
 
-function seconds(least: number): Field {
+function seconds(least: number): InstanceField {
   const accepts = (time: unknown) =>
     (typeof time === 'string' || typeof time === 'number') &&
     isWithin(parseSeconds(time), least, DAY_SECONDS);
@@ -336,7 +336,7 @@ function seconds(least: number): Field {
 }
 
 /** Returns the field that accepts what the schema does, and says so in words. */
-function fromSchema(schema: Schema): Field {
+function fromSchema(schema: Schema): InstanceField {
   if ('enum' in schema) return text(`one of ${schema.enum.join(', ')}`, (word) => schema.enum.includes(word));
   switch (schema.type) {
     case 'string':
@@ -354,12 +354,12 @@ function fromSchema(schema: Schema): Field {
 }
 
 /** Returns a field for the texts that pass both the schema and `isValid`. */
-function narrow(schema: TextSchema, expected: string, isValid: (text: string) => boolean): Field {
+function narrow(schema: TextSchema, expected: string, isValid: (text: string) => boolean): InstanceField {
   const { accepts } = fromTextSchema(schema);
   return { type: 'text', expected, accepts: (value) => accepts(value) && isValid(value as string) };
 }
 
-function fromTextSchema(schema: TextSchema): Field {
+function fromTextSchema(schema: TextSchema): InstanceField {
   const { minLength = 0, maxLength = Number.POSITIVE_INFINITY } = schema;
   const pattern = schema.pattern === undefined ? undefined : new RegExp(schema.pattern);
   const accepts = (value: unknown) =>
@@ -372,7 +372,7 @@ function describeLength({ minLength, maxLength }: TextSchema): string {
   return `${minLength || 'up'} to ${maxLength} characters`;
 }
 
-function fromNumberSchema({ type, minimum, maximum }: NumberSchema): Field {
+function fromNumberSchema({ type, minimum, maximum }: NumberSchema): InstanceField {
   const isWhole = type === 'integer';
   const accepts = (value: unknown) =>
     isWithin(value, minimum, maximum ?? Number.MAX_VALUE) && (!isWhole || Number.isInteger(value));
@@ -380,7 +380,7 @@ function fromNumberSchema({ type, minimum, maximum }: NumberSchema): Field {
   return { type: 'number', expected: `a ${isWhole ? 'whole number' : 'number'} ${range}`, accepts };
 }
 
-function fromListSchema({ minItems = 0, maxItems, items }: ListSchema): Field {
+function fromListSchema({ minItems = 0, maxItems, items }: ListSchema): InstanceField {
   const item = fromSchema(items);
   const accepts = (list: unknown) =>
     Array.isArray(list) && isWithin(list.length, minItems, maxItems) && list.every(item.accepts);
@@ -390,7 +390,7 @@ function fromListSchema({ minItems = 0, maxItems, items }: ListSchema): Field {
   return { type: 'list', expected, accepts };
 }
 
-function fromMapSchema({ maxProperties, additionalProperties }: MapSchema): Field {
+function fromMapSchema({ maxProperties, additionalProperties }: MapSchema): InstanceField {
   const member = fromTextSchema(additionalProperties);
   const areValid = (values: unknown[]) => values.length <= maxProperties && values.every(member.accepts);
   const expected = `up to ${maxProperties} names with values, such as team=blue, each value a ${member.expected}`;

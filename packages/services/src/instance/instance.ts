@@ -6,7 +6,7 @@ import type { Instance as RegisteredInstance } from '@muster/contract';
  * gets its usual share of calls, and any other suspect is a last resort. An `unconfirmed` suspect gets no call, because another
  * program may have its address. Calls wait a moment for its confirmation, and longer while it is `silent` on an open connection.
  */
-export type Instance = RegisteredInstance & {
+export type KnownInstance = RegisteredInstance & {
   readonly suspect?: true;
   readonly trusted?: true;
   readonly unconfirmed?: true;
@@ -14,7 +14,7 @@ export type Instance = RegisteredInstance & {
 };
 
 /** The result is unique because no part can contain a slash. */
-export const instanceIdentity = ({ service, id, lane }: Pick<Instance, 'service' | 'id' | 'lane'>) =>
+export const instanceIdentity = ({ service, id, lane }: Pick<KnownInstance, 'service' | 'id' | 'lane'>) =>
   lane ? `${service}/${id}/${lane}` : `${service}/${id}`;
 
 /** The ttl of a registration that gives none. */

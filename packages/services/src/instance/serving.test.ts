@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Instance } from './instance.ts';
+import type { KnownInstance } from './instance.ts';
 import { explainExclusion } from './serving.ts';
 
 test('an instance is left out if its url is none', () => {
-  const instance = { status: 'up', weight: 1, url: 'http://' } as Instance;
+  const instance = { status: 'up', weight: 1, url: 'http://' } as KnownInstance;
   assert.equal(explainExclusion(instance), 'http:// is not a valid url');
 });

@@ -1,12 +1,12 @@
 /** Decides which instances get calls, and in which order callers fall back to the others. */
 import { parseUrl } from '@muster/contract';
-import type { Instance } from './instance.ts';
+import type { KnownInstance } from './instance.ts';
 
-type Deciding = Partial<Pick<Instance, 'status' | 'health' | 'weight' | 'url' | 'address' | 'port'>>;
+type Deciding = Partial<Pick<KnownInstance, 'status' | 'health' | 'weight' | 'url' | 'address' | 'port'>>;
 
 /**
  * Decides whether an instance gets calls: it is up, not critical, has a weight above 0, and has a URL or both an address
- * and a port. Pass it with its override applied, as in an `Instance`. The SDK calls others only if none is serving.
+ * and a port. Pass it with its override applied, as in an `KnownInstance`. The SDK calls others only if none is serving.
  */
 export function isServing({ status, health, weight = 1, url, address, port }: Deciding): boolean {
   const isReachable = url !== undefined || (address !== undefined && port !== undefined);
@@ -23,7 +23,7 @@ export function isRunning(instance: Deciding): boolean {
 }
 
 /** Leaves out the instances of other clusters, unless there are only such. */
-export function preferLocal<T extends Pick<Instance, 'cluster'>>(instances: readonly T[]): readonly T[] {
+export function preferLocal<T extends Pick<KnownInstance, 'cluster'>>(instances: readonly T[]): readonly T[] {
   const isLocal = ({ cluster }: T) => cluster === undefined;
   return instances.every(isLocal) || !instances.some(isLocal) ? instances : instances.filter(isLocal);
 }
@@ -31,7 +31,7 @@ export function preferLocal<T extends Pick<Instance, 'cluster'>>(instances: read
 /** Slow start raises a weight in this many steps, so that every step is worth an update of a proxy. */
 const WARMUP_STEPS = 10;
 
-type Warming = Pick<Instance, 'warmup' | 'servingSince'>;
+type Warming = Pick<KnownInstance, 'warmup' | 'servingSince'>;
 
 /**
  * Returns the part of its weight that an instance has during slow start, from 0.1 to 1, and the time until that next rises,
@@ -67,7 +67,7 @@ export const PRIORITIES = [
 export type Priority = (typeof PRIORITIES)[number];
 
 /** Returns why an instance cannot be called even as a last resort, or `undefined` if it can. */
-export function explainExclusion({ status, weight, url, silent }: Instance): string | undefined {
+export function explainExclusion({ status, weight, url, silent }: KnownInstance): string | undefined {
   if (silent) return 'it has expired in the registry, and does not answer';
   if (status !== 'up' && status !== 'draining') return `its status is ${status}`;
   if (weight <= 0) return 'its weight is 0';
@@ -76,14 +76,14 @@ export function explainExclusion({ status, weight, url, silent }: Instance): str
   return parseUrl(url) ? undefined : `${url} is not a valid url`;
 }
 
-export function getPriority(instance: Instance): Priority {
+export function getPriority(instance: KnownInstance): Priority {
   if (instance.unconfirmed) return 'unconfirmed';
   const state = getState(instance);
   if (instance.cluster !== undefined) return state === 'serving' ? 'remote' : `remote and ${state}`;
   return state === 'serving' && instance.suspect && !instance.trusted ? 'suspect' : state;
 }
 
-function getState(instance: Instance) {
+function getState(instance: KnownInstance) {
   // An instance that is stopped before it was ever ready drains too.
   if (instance.status === 'draining')
     return instance.health === 'critical' ? 'draining and critical' : 'draining';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fc } from '../../../../test/support/fast-check.ts';
-import type { Instance } from '../instance/instance.ts';
+import type { KnownInstance } from '../instance/instance.ts';
 import { listCalled } from './called-instances.ts';
 import { compileRoutes, computeShares, findCatchAll } from './compiled-routes.ts';
 import type { Shares } from './shares.ts';
@@ -46,7 +46,7 @@ test("a view's instances are those to which calls give a share", () => {
         canary: (routes[0]?.to[at] as { version?: string } | undefined)?.version,
       } as Shares;
       const instances = fields.map(
-        (own, id) => ({ ...own, id: `${id}`, weight: 1, url: 'http://a' }) as Instance,
+        (own, id) => ({ ...own, id: `${id}`, weight: 1, url: 'http://a' }) as KnownInstance,
       );
       const shares = computeShares(findCatchAll(compileRoutes(rules)), instances);
       assert.deepEqual(

@@ -3,12 +3,15 @@
  * into every web page, and more than double its script. A property test keeps the two in agreement.
  */
 import { type InstanceFilter, LOCAL_CLUSTER, type RouteRule, type RouteTarget } from '@muster/contract';
-import type { Instance } from '../instance/instance.ts';
+import type { KnownInstance } from '../instance/instance.ts';
 import { isServing } from '../instance/serving.ts';
 import type { Shares } from './shares.ts';
 
 /** Returns the serving instances with a share, in their order. The list is empty if the rules leave the choice to the priorities. */
-export function listCalled<T extends Instance>({ routes, canary }: Shares, instances: readonly T[]): T[] {
+export function listCalled<T extends KnownInstance>(
+  { routes, canary }: Shares,
+  instances: readonly T[],
+): T[] {
   const targets = routes.find(takesAll)?.to ?? [];
   const weighted = targets.filter(({ weight }) => weight !== 0);
   const findAlone = (version: string | undefined) =>
@@ -47,7 +50,7 @@ const listConditions = ({ weight: _, metadata = {}, ...filter }: RouteTarget): u
 const hasFilter = (target: RouteTarget): boolean => listConditions(target).flat().length > 0;
 
 function passes(
-  instance: Instance,
+  instance: KnownInstance,
   { version, tag = [], metadata = {}, ...fields }: InstanceFilter,
 ): boolean {
   const own: Record<string, unknown> = { cluster: LOCAL_CLUSTER, ...instance };

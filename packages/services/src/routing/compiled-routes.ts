@@ -1,7 +1,7 @@
 /** Compiles traffic rules into subsets and shares. Callers and the servers' adapters both use this file, so that they divide the calls alike. */
 import { pickByWeight } from '@muster/base';
 import type { InstanceFilter, RouteRule, RouteTarget } from '@muster/contract';
-import type { Instance } from '../instance/instance.ts';
+import type { KnownInstance } from '../instance/instance.ts';
 import { instanceMatcher } from '../instance/instance-filter.ts';
 import { INSTANCE_FILTERS } from '../instance/instance-schema.ts';
 import { computeSlowStart, isServing, preferLocal } from '../instance/serving.ts';
@@ -88,7 +88,10 @@ function spareCanary(subset: Pick<Subset, 'name' | 'includes'>, canary: Canary, 
  * Returns `undefined` for a target without a filter, which takes the instances that no other target has.
  * A client may be older than its server, and a filter that it cannot test selects nothing.
  */
-function compileFilter({ weight: _, ...filter }: RouteTarget): ((instance: Instance) => boolean) | undefined {
+function compileFilter({
+  weight: _,
+  ...filter
+}: RouteTarget): ((instance: KnownInstance) => boolean) | undefined {
   if (Object.keys(filter).some((name) => !Object.hasOwn(INSTANCE_FILTERS, name))) return () => false;
   return Object.values(filter).some((value) => Object.keys(value).length > 0)
     ? instanceMatcher(filter)
@@ -149,7 +152,7 @@ function compileTargets(
   catchAll?: RouteRule,
 ): CompiledTarget[] {
   const filters = rule.to.map(compileFilter);
-  const isLeftOver = (instance: Instance) => !filters.some((filter) => filter?.(instance));
+  const isLeftOver = (instance: KnownInstance) => !filters.some((filter) => filter?.(instance));
   const totalWeight = sumWeights(rule.to);
   const canPin = !isCatchAll(rule) && rule.to.length === 1;
 
@@ -173,7 +176,7 @@ function compileTargets(
 }
 
 /** A remote instance needs a target that names a cluster, and one of a `reserved` version needs a target that names its version. */
-function isEligible(instance: Instance, target: RouteTarget, reserved: readonly string[]): boolean {
+function isEligible(instance: KnownInstance, target: RouteTarget, reserved: readonly string[]): boolean {
   if (!ORDINARY.includes(instance)) return false;
   if (instance.cluster !== undefined && target.cluster === undefined) return false;
   return instance.version === target.version || !reserved.includes(instance.version ?? '');
@@ -247,7 +250,7 @@ export const findCatchAll = (routes: readonly CompiledRoute[] = []): CompiledRou
  * target's instances. Returns `undefined` if no target has a serving instance, in which case the instances of the best priority get
  * their usual share. Pass the remote instances too, because a target may name their cluster.
  */
-export function computeShares<T extends Instance>(
+export function computeShares<T extends KnownInstance>(
   route: Pick<CompiledRoute, 'targets' | 'fallback'> | undefined,
   instances: readonly T[],
   weigh = (instance: T) => instance.weight,
@@ -277,7 +280,7 @@ export function computeShares<T extends Instance>(
  * Picks a serving instance by weight and by the catch-all route. `instances` must have passed `filter` already. If `filter` names
  * statuses, an instance need not be `up`. `draw` is a random number from 0 to 1, and `wallMs` the time since 1970.
  */
-export function pickServing<T extends Instance>(
+export function pickServing<T extends KnownInstance>(
   instances: readonly T[],
   filter: InstanceFilter,
   rules: Shares,

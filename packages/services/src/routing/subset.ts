@@ -1,5 +1,5 @@
 /** The part of a service to which a rule, a lane or a session leads a request. */
-import type { Instance } from '../instance/instance.ts';
+import type { KnownInstance } from '../instance/instance.ts';
 
 /**
  * A subset selects some instances of a service. The balancer remembers the members of each `Subset` object, and calls `includes`
@@ -8,7 +8,7 @@ import type { Instance } from '../instance/instance.ts';
 export type Subset = {
   /** Names the subset in explanations and errors. */
   readonly name: string;
-  includes(instance: Instance): boolean;
+  includes(instance: KnownInstance): boolean;
   /** The subset to which a request goes if the instances of this subset turn out to be down. Without a fallback, the request fails. */
   readonly fallback?: Subset | undefined;
   /** The kind of trouble despite which a first attempt stays in this subset. A retry may always go to `fallback`. */

@@ -17,9 +17,9 @@ const HOLD_MS = 250;
  * - `stalled`: the port accepts connections, but the server does not answer.
  * - `silent`: no connection was made. This covers timeouts and missing routes, which may pass.
  */
-export type ProbeResult = 'accepted' | 'refused' | 'stalled' | 'silent';
+export type PortProbeResult = 'accepted' | 'refused' | 'stalled' | 'silent';
 /** Probes a URL's port, and calls `done` asynchronously. The returned function cancels the probe. */
-export type Probe = (url: string, done: (result: ProbeResult) => void) => Off;
+export type PortProbe = (url: string, done: (result: PortProbeResult) => void) => Off;
 
 /** The first event on a connection: a byte (`data`), its end (`closed`), or neither (`open`). Without a connection, it is `refused` or `silent`. */
 export type DialResult = 'data' | 'closed' | 'open' | 'refused' | 'silent';
@@ -33,7 +33,7 @@ const AFTER_HOLD = { ...AFTER_REQUEST, open: 'accepted', closed: 'refused' } as 
  * Returns a probe. At an HTTP URL, any answer to a request proves a server. Other servers are sent nothing, and must greet or keep the
  * connection open. HTTP servers are not probed like that, because an idle connection blocks a server with one thread.
  */
-export function createProbe(dial: Dial, clock: Pick<Clock, 'nowMs'>): Probe {
+export function createProbe(dial: Dial, clock: Pick<Clock, 'nowMs'>): PortProbe {
   return (url, done) => {
     const hold = (waitMs: number) => dial(url, '', waitMs, (result) => done(AFTER_HOLD[result]));
     if (!/^https?:/i.test(url)) return hold(HOLD_MS);

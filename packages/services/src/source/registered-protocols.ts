@@ -1,4 +1,4 @@
-import type { Instance } from '../instance/instance.ts';
+import type { KnownInstance } from '../instance/instance.ts';
 
 /** `http` is any version of HTTP without TLS, `https` is the same with TLS, and `tcp` is every other protocol. */
 export type RegisteredProtocol = 'http' | 'https' | 'tcp';
@@ -18,7 +18,7 @@ export class RegisteredProtocols {
   }
 
   /** Takes an instance's registration before and after a change. */
-  update(before: Instance | undefined, after: Instance | undefined): void {
+  update(before: KnownInstance | undefined, after: KnownInstance | undefined): void {
     if (before?.url) this.#add(readProtocol(before.url), -1);
     if (after?.url) this.#add(readProtocol(after.url), 1);
   }

@@ -1,11 +1,11 @@
 import { type Chance, type Clock, setRecent, type Timer } from '@muster/base';
 import type { Revoked } from '@muster/contract';
 import { Listeners, type Off } from '@muster/contract/client';
-import { type Instance, instanceIdentity, REGISTRATION_TTL_MS } from '../instance/instance.ts';
+import { instanceIdentity, type KnownInstance, REGISTRATION_TTL_MS } from '../instance/instance.ts';
 import { isServing } from '../instance/serving.ts';
-import type { Probe, ProbeResult } from './probe.ts';
-import { type Change, isRevoked, type Source } from './source.ts';
-import { type Confirm, getLeaseMs, Standing, toConfirmedName } from './standing.ts';
+import type { PortProbe, PortProbeResult } from './probe.ts';
+import { type InstanceSource, isRevoked, type SourceChange } from './source.ts';
+import { type Confirm, getLeaseMs, Liveness, toConfirmedName } from './standing.ts';
 
 /** A retained instance is probed about this often. */
 export const PROBE_INTERVAL_MS = 15_000;
@@ -18,23 +18,23 @@ type RetainingSourceOptions = {
   readonly clock: Clock;
   readonly prng: Chance;
   /** Without a probe, nothing is retained. */
-  readonly probe: Probe | undefined;
+  readonly probe: PortProbe | undefined;
   readonly confirm: Confirm;
   /** The namespace of the service. Default: `default`. */
   readonly namespace?: string | undefined;
   /** Whether the present change of the source comes from a store that was wiped or restored, so that no lease has run out. */
   readonly isStoreReplaced?: (() => boolean) | undefined;
   /** Opens the whole service if the source has a filter, because an instance may come back outside the filter. */
-  readonly unfiltered?: (() => Promise<Source>) | undefined;
+  readonly unfiltered?: (() => Promise<InstanceSource>) | undefined;
 };
 
 type Retained = {
   /** The instance, with `suspect` set. */
-  instance: Instance;
+  instance: KnownInstance;
   /** The number of unanswered probes in a row. It starts just below the limit, so the instance is dropped if its first probe is unanswered. */
   missed: number;
   /** Whether the program at the instance's address counts as the instance. */
-  readonly standing: Standing;
+  readonly standing: Liveness;
   /** Whether its standing is valid and its last probe was accepted. */
   isAnswering: boolean;
   /** Cancels the running probe, or the wait for the next probe. */
@@ -42,24 +42,24 @@ type Retained = {
 };
 
 /** An instance that expired while another was registered at its URL. */
-type Sharer = { readonly instance: Instance; readonly expiredAtMs: number };
+type Sharer = { readonly instance: KnownInstance; readonly expiredAtMs: number };
 
 /**
  * Adds the expired instances that still run to the source of one service. An expiry shows only that an instance has lost contact with
- * the registry. `Standing` says whether it is still that instance which has the address, and probes say whether it answers. While such
+ * the registry. `Liveness` says whether it is still that instance which has the address, and probes say whether it answers. While such
  * suspects outnumber the registered instances, the registry is more likely wrong than the suspects are, so they are trusted. Remote
  * instances are never retained: they do not expire, and their URLs may be shared or in another network.
  */
-export class RetainingSource implements Source {
+export class RetainingSource implements InstanceSource {
   /** Fires whenever probes or calls have changed `suspects`. The changes of one moment are reported together. */
   readonly suspectsChanged = new Listeners<void>();
-  readonly #changes = new Listeners<Change>();
-  readonly #source: Source;
+  readonly #changes = new Listeners<SourceChange>();
+  readonly #source: InstanceSource;
   readonly #options: RetainingSourceOptions;
   /** Until an instance is retained, changes only pass through, and the next three fields stay empty. */
   #hasRetained = false;
   /** The registered instances by identity, the number of registered instances at each URL, and the number of serving instances. */
-  readonly #registered = new Map<string, Instance>();
+  readonly #registered = new Map<string, KnownInstance>();
   readonly #registeredAt = new Map<string | undefined, number>();
   #serving = 0;
   /** The retained instances by URL, their URLs by identity, and the number of retained instances that are answering. */
@@ -70,30 +70,30 @@ export class RetainingSource implements Source {
   /** The URLs whose processes have ended, oldest first. Each URL has the time until which the dead process's registration may still expire. */
   readonly #vacant = new Map<string, number>();
   /** The instances that the next emitted change includes, by identity. */
-  readonly #touched = new Map<string, Instance>();
+  readonly #touched = new Map<string, KnownInstance>();
   /** By URL, the latest instance that expired while another was registered there too, as a dead one is whose port it had inherited. */
   readonly #sharers = new Map<string, Sharer>();
   #revoked: Revoked | 'all' | undefined;
   readonly #off: Off;
-  #unfiltered: Promise<Source | undefined> | undefined;
+  #unfiltered: Promise<InstanceSource | undefined> | undefined;
   #report: Timer | undefined;
 
-  constructor(source: Source, options: RetainingSourceOptions) {
+  constructor(source: InstanceSource, options: RetainingSourceOptions) {
     this.#source = source;
     this.#options = options;
     this.#off = source.on('change', (change) => this.#onChange(change));
   }
 
   /** The registered instances, and then the suspects, including the silent ones. */
-  get all(): readonly Instance[] {
+  get all(): readonly KnownInstance[] {
     return [...this.#source.all, ...this.#listRetained()];
   }
 
-  get suspects(): readonly Instance[] {
+  get suspects(): readonly KnownInstance[] {
     return this.#listRetained().filter(({ silent }) => !silent);
   }
 
-  #listRetained(): Instance[] {
+  #listRetained(): KnownInstance[] {
     return [...this.#retained.values()].filter(isListed).map(({ instance }) => instance);
   }
 
@@ -107,12 +107,12 @@ export class RetainingSource implements Source {
     return this.#isTrusting;
   }
 
-  on(_event: 'change', listener: (change: Change) => void): Off {
+  on(_event: 'change', listener: (change: SourceChange) => void): Off {
     return this.#changes.add(listener);
   }
 
   /** Records that the instance's process has ended. The instance is then not retained, even if another process accepts connections at its URL. */
-  reportConnectionRefused(instance: Instance): void {
+  reportConnectionRefused(instance: KnownInstance): void {
     this.#vacate(instance);
     this.#publish();
   }
@@ -125,13 +125,13 @@ export class RetainingSource implements Source {
   }
 
   /** Retains an instance that is missing from the source, if it was serving. Once `leaseLeftMs` have passed, the instance must confirm. */
-  retain(instance: Instance, leaseLeftMs = 0): void {
+  retain(instance: KnownInstance, leaseLeftMs = 0): void {
     this.#retain(instance, leaseLeftMs);
     this.#publish();
   }
 
   /** Returns what is left of a suspect's lease. That is 0 unless a wipe or a restore has removed the instance. */
-  getLeaseLeftMs({ url = '' }: Instance): number {
+  getLeaseLeftMs({ url = '' }: KnownInstance): number {
     const leaseEndMs = this.#retained.get(url)?.standing.leaseEndMs ?? 0;
     return Math.max(0, leaseEndMs - this.#options.clock.nowMs());
   }
@@ -146,7 +146,7 @@ export class RetainingSource implements Source {
     return this.#source.close();
   }
 
-  #onChange(change: Change): void {
+  #onChange(change: SourceChange): void {
     const { added, changed, removed } = change;
     const written = added.concat(changed.map(({ after }) => after));
     if (this.#hasRetained) {
@@ -168,7 +168,7 @@ export class RetainingSource implements Source {
     this.#supersede(written);
   }
 
-  #setRegistered(instance: Instance, isRegistered: boolean): void {
+  #setRegistered(instance: KnownInstance, isRegistered: boolean): void {
     const identity = instanceIdentity(instance);
     const before = this.#registered.get(identity);
     if (isRegistered) {
@@ -178,7 +178,7 @@ export class RetainingSource implements Source {
     if (before) this.#count(before, -1);
   }
 
-  #count(instance: Instance, sign: 1 | -1): void {
+  #count(instance: KnownInstance, sign: 1 | -1): void {
     if (instance.cluster !== undefined) return;
     if (isServing(instance)) this.#serving += sign;
     const count = (this.#registeredAt.get(instance.url) ?? 0) + sign;
@@ -186,7 +186,7 @@ export class RetainingSource implements Source {
     else this.#registeredAt.delete(instance.url);
   }
 
-  #vacate({ url, ttl, cluster }: Instance): void {
+  #vacate({ url, ttl, cluster }: KnownInstance): void {
     if (url === undefined || cluster !== undefined) return;
     const nowMs = this.#options.clock.nowMs();
     for (const [oldest, untilMs] of this.#vacant) {
@@ -200,7 +200,7 @@ export class RetainingSource implements Source {
     this.#dropAt(url);
   }
 
-  #retain(instance: Instance, leaseLeftMs: number): void {
+  #retain(instance: KnownInstance, leaseLeftMs: number): void {
     const { url } = instance;
     const { clock, probe, confirm, namespace } = this.#options;
     const identity = instanceIdentity(instance);
@@ -218,7 +218,7 @@ export class RetainingSource implements Source {
 
     this.#dropLike(instance);
     const name = toConfirmedName(namespace, instance.service, instance.id);
-    const standing = new Standing({
+    const standing = new Liveness({
       clock,
       leaseLeftMs,
       ask: (report) => confirm(url, name, report),
@@ -248,8 +248,8 @@ export class RetainingSource implements Source {
   }
 
   /** Instances that expire in one change, as all do at a wipe, cannot find each other among the registered ones. */
-  #noteSharersAmong(removed: Change['removed']): void {
-    const byUrl = new Map<string, Instance>();
+  #noteSharersAmong(removed: SourceChange['removed']): void {
+    const byUrl = new Map<string, KnownInstance>();
     for (const { instance, reason } of removed) {
       const { url, cluster } = instance;
       if (reason !== 'expired' || url === undefined || cluster !== undefined) continue;
@@ -263,13 +263,13 @@ export class RetainingSource implements Source {
     }
   }
 
-  #noteSharer(url: string, instance: Instance): void {
+  #noteSharer(url: string, instance: KnownInstance): void {
     const sharer = { instance, expiredAtMs: this.#options.clock.nowMs() };
     if (this.#findOwner(instance) === instance) setRecent(this.#sharers, url, sharer, VACANT_URLS_MAX);
   }
 
   /** Returns the instance that has inherited this one's port, and has expired first. Only a living instance outlasts that by a whole lease. */
-  #findHeir(instance: Instance): Instance | undefined {
+  #findHeir(instance: KnownInstance): KnownInstance | undefined {
     const owner = this.#findOwner(instance);
     const sharer = this.#sharers.get(instance.url ?? '');
     if (!sharer || owner === instance) return undefined;
@@ -277,18 +277,18 @@ export class RetainingSource implements Source {
   }
 
   /** Returns the instance whose server answers at this instance's URL, which is the one that was last written. */
-  #findOwner(instance: Instance): Instance {
+  #findOwner(instance: KnownInstance): KnownInstance {
     const sharer = this.#sharers.get(instance.url ?? '')?.instance;
     // After a wipe, an instance's own earlier registration may have the higher revision.
     if (!sharer || sharer.id === instance.id) return instance;
     return sharer.modRevision > instance.modRevision ? sharer : instance;
   }
 
-  #isRevoked(instance: Instance): boolean {
+  #isRevoked(instance: KnownInstance): boolean {
     return isRevoked(instance, this.#revoked) || isRevoked(this.#findOwner(instance), this.#revoked);
   }
 
-  #follow(whole: Source): Source {
+  #follow(whole: InstanceSource): InstanceSource {
     this.#supersede(whole.all);
     whole.on('change', ({ added, changed }) =>
       this.#supersede([...added, ...changed.map(({ after }) => after)]),
@@ -297,12 +297,12 @@ export class RetainingSource implements Source {
   }
 
   /** A registration replaces the retained instance with the same id or URL, so that the registration's status counts. */
-  #supersede(instances: readonly Instance[]): void {
+  #supersede(instances: readonly KnownInstance[]): void {
     if (this.#retained.size > 0) for (const instance of instances) this.#dropLike(instance);
     this.#publish();
   }
 
-  #probe(probe: Probe, url: string, retained: Retained): void {
+  #probe(probe: PortProbe, url: string, retained: Retained): void {
     const { clock, prng } = this.#options;
     retained.cancel = probe(url, (result) => {
       const missed = countMissed(result, retained.missed);
@@ -346,7 +346,7 @@ export class RetainingSource implements Source {
     this.#touched.set(instanceIdentity(instance), retained.instance);
   }
 
-  #dropLike(instance: Instance): void {
+  #dropLike(instance: KnownInstance): void {
     this.#dropAt(this.#urls.get(instanceIdentity(instance)) ?? '');
     if (instance.cluster === undefined) this.#dropAt(instance.url ?? '');
   }
@@ -372,8 +372,8 @@ export class RetainingSource implements Source {
     }
     if (this.#touched.size === 0) return;
 
-    const changed: Change['changed'][number][] = [];
-    const removed: Change['removed'][number][] = [];
+    const changed: SourceChange['changed'][number][] = [];
+    const removed: SourceChange['removed'][number][] = [];
     for (const [identity, instance] of this.#touched) {
       const retained = this.#retained.get(this.#urls.get(identity) ?? '');
       const after = this.#registered.get(identity) ?? (retained && isListed(retained) && retained.instance);
@@ -407,17 +407,17 @@ function stop({ standing, cancel }: Retained): void {
 }
 
 function toSuspect(
-  { trusted: _, unconfirmed: __, silent: ___, ...instance }: Instance,
-  { state }: Standing,
+  { trusted: _, unconfirmed: __, silent: ___, ...instance }: KnownInstance,
+  { state }: Liveness,
   isTrusted: boolean,
-): Instance {
+): KnownInstance {
   if (state === 'silent') return { ...instance, suspect: true, unconfirmed: true, silent: true };
   if (state !== 'valid') return { ...instance, suspect: true, unconfirmed: true };
   return { ...instance, suspect: true, ...(isTrusted && { trusted: true }) };
 }
 
 /** Returns `Retained.missed` after a probe. */
-function countMissed(result: ProbeResult, before: number): number {
+function countMissed(result: PortProbeResult, before: number): number {
   if (result === 'accepted') return 0;
   // A server that is only overloaded may recover, so it stays as a last resort.
   return result === 'stalled' ? 1 : before + 1;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@muster/base/testing';
-import { CONFIRMATION_MS, Standing } from './standing.ts';
+import { CONFIRMATION_MS, Liveness } from './standing.ts';
 
 function setup(leaseLeftMs: number) {
   const clock = new ManualClock();
@@ -10,7 +10,7 @@ function setup(leaseLeftMs: number) {
     questions.push(report);
     return () => {};
   };
-  const standing = new Standing({ clock, ask, leaseLeftMs, onChange() {} });
+  const standing = new Liveness({ clock, ask, leaseLeftMs, onChange() {} });
   const answer = (isConfirmed: boolean) => questions.at(-1)?.(isConfirmed);
   return { clock, standing, questions, answer };
 }

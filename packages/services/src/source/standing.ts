@@ -2,7 +2,7 @@
 import type { Clock, Timer } from '@muster/base';
 import { DEFAULT_NAMESPACE } from '@muster/contract';
 import type { Off } from '@muster/contract/client';
-import { type Instance, REGISTRATION_TTL_MS } from '../instance/instance.ts';
+import { type KnownInstance, REGISTRATION_TTL_MS } from '../instance/instance.ts';
 
 /**
  * Asks whoever is at a URL whether it is the instance `name`. It reports `true` when the instance has confirmed that on a connection, and
@@ -18,7 +18,7 @@ export type Confirm = (url: string, name: string, report: (isConfirmed: boolean)
  * - `overdue`: it has failed a question and is still being asked, but nobody waits for it.
  * - `denied`: it is not asked any more.
  */
-type StandingState = 'valid' | 'awaited' | 'silent' | 'overdue' | 'denied';
+type LivenessState = 'valid' | 'awaited' | 'silent' | 'overdue' | 'denied';
 
 /** An answer is awaited for this long. */
 export const CONFIRMATION_MS = 1_000;
@@ -31,12 +31,12 @@ export const toConfirmedName = (namespace: string | undefined, service: string, 
   `${namespace ?? DEFAULT_NAMESPACE}/${service}/${id}`;
 
 /** Returns how long a registration lasts without a renewal. */
-export function getLeaseMs({ permanent, ttl }: Instance): number {
+export function getLeaseMs({ permanent, ttl }: KnownInstance): number {
   if (permanent) return Number.POSITIVE_INFINITY;
   return ttl === undefined ? REGISTRATION_TTL_MS : ttl * 1000;
 }
 
-type StandingOptions = {
+type LivenessOptions = {
   readonly clock: Clock;
   /** A `Confirm` for this instance. */
   readonly ask: (report: (isConfirmed: boolean) => void) => Off;
@@ -46,11 +46,11 @@ type StandingOptions = {
   readonly onChange: () => void;
 };
 
-export class Standing {
-  state: StandingState = 'valid';
+export class Liveness {
+  state: LivenessState = 'valid';
   /** When the instance's lease ends or has ended. */
   readonly leaseEndMs: number;
-  readonly #options: StandingOptions;
+  readonly #options: LivenessOptions;
   #failures = 0;
   #confirmedAtMs = 0;
   #hangUp: Off | undefined;
@@ -59,7 +59,7 @@ export class Standing {
   /** Ends the state `awaited`. */
   #patience: Timer | undefined;
 
-  constructor(options: StandingOptions) {
+  constructor(options: LivenessOptions) {
     const { clock, leaseLeftMs, onChange } = options;
     this.#options = options;
     this.leaseEndMs = clock.nowMs() + leaseLeftMs;

@@ -16,7 +16,7 @@ export const TOLERATED_ERROR_SHARE = 0.05;
 export type Condition = { readonly tone: 'good' | 'warn' | 'bad' | 'neutral'; readonly state: string };
 
 /** What is known besides the registrations. `isComplete` says that all servers have told their traffic. */
-export type Evidence = {
+export type StatusFacts = {
   readonly traffic?: Partial<TrafficRow> | undefined;
   readonly isComplete?: boolean;
   /** Whether a client follows the service, and whether the service's last instance has left on purpose. */
@@ -27,7 +27,7 @@ export type Evidence = {
 };
 
 /** A service needs attention if its tone is `bad` or `warn`. `summary` is absent if the service has no instance. */
-export function classifyService(summary: ServiceSummary | undefined, evidence: Evidence): Condition {
+export function classifyService(summary: ServiceSummary | undefined, evidence: StatusFacts): Condition {
   const { instances = 0, serving = 0, running = 0, status = {}, health = {}, remote } = summary ?? {};
   const { calls, errors, problems = [] } = evidence.traffic ?? {};
   const isCallable = serving > 0 || Boolean(remote?.serving);
@@ -58,7 +58,7 @@ export function classifyService(summary: ServiceSummary | undefined, evidence: E
 }
 
 /** Returns the one state that matters most. An instance that cannot be called is never `good`. */
-export function classifyInstance(instance: Instance, { traffic, isComplete }: Evidence): Condition {
+export function classifyInstance(instance: Instance, { traffic, isComplete }: StatusFacts): Condition {
   const { status, health, weight, malformed } = instance;
   if (malformed || status === 'down') return { tone: 'bad', state: malformed ? 'malformed' : status };
   if (status !== 'up') return { tone: status === 'draining' ? 'warn' : 'neutral', state: status };
@@ -75,11 +75,11 @@ export function classifyInstance(instance: Instance, { traffic, isComplete }: Ev
 }
 
 /** Errors that have ended, or are too few to prove a failure, are still no sign of health. */
-const hasManyErrors = ({ calls = 0, errors = 0 }: Evidence['traffic'] = {}): boolean =>
+const hasManyErrors = ({ calls = 0, errors = 0 }: StatusFacts['traffic'] = {}): boolean =>
   errors > TOLERATED_ERROR_SHARE * calls;
 
 /** Whether a row counts connections of plain TCP. Its `errors` then lack whatever the server has refused in its own protocol. */
-export const isPlainTcp = (traffic: Evidence['traffic']): boolean => Boolean(traffic?.statuses?.connected);
+export const isPlainTcp = (traffic: StatusFacts['traffic']): boolean => Boolean(traffic?.statuses?.connected);
 
 /** Says what is known of plain TCP, without a full stop at the end. */
 export function describeConnections({ calls, errors }: TrafficRow): string {

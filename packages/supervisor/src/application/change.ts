@@ -1,13 +1,13 @@
-import type { Reader } from '../configs/reader.ts';
+import type { ReplicaReader } from '../configs/reader.ts';
 import { canReload, Reload } from '../configs/reload.ts';
 import { describeVersions, hasTrial, haveSameTexts, listChanged } from '../configs/values.ts';
 import { DEADLINES } from '../core/deadlines.ts';
 import type { ConfigValues, FailedAttempt, Host, Turn } from '../core/host.ts';
 import type { MainLoop, Task } from '../core/main-loop.ts';
 import { Notices } from '../core/notices.ts';
-import { Poll } from '../core/poll.ts';
-import { StateMachine } from '../core/state-machine.ts';
-import type { Instance } from '../instance/instance.ts';
+import { Poller } from '../core/poll.ts';
+import { FiniteStateMachine } from '../core/state-machine.ts';
+import type { SupervisedInstance } from '../instance/instance.ts';
 import type { Replica } from './replica.ts';
 import type { ReplicaSet } from './replica-set.ts';
 import { Restart } from './restart.ts';
@@ -31,22 +31,22 @@ type ChangeState =
   | 'done';
 
 /** Gives one replica new values of its `configs`. */
-export class Change {
-  readonly reader: Reader;
+export class Reconfiguration {
+  readonly reader: ReplicaReader;
 
   readonly #loop: MainLoop;
   readonly #host: Host;
   readonly #replicas: ReplicaSet;
   readonly #replica: Replica;
   readonly #notices: Notices;
-  readonly #machine: StateMachine<ChangeState>;
+  readonly #machine: FiniteStateMachine<ChangeState>;
   readonly #turn: Turn | undefined;
   /** The attempts that have failed on any host. */
   readonly #failedAttempts: Task<readonly FailedAttempt[]> | undefined;
   /** Whether the registry takes instances. Only the way back from a trial asks. */
-  readonly #registry: Poll<{ readonly isUsable: boolean }>;
+  readonly #registry: Poller<{ readonly isUsable: boolean }>;
   #values: ConfigValues;
-  #instance: Instance;
+  #instance: SupervisedInstance;
   #before: ConfigValues = [];
   #reload: Reload | undefined;
   #restart: Restart | undefined;
@@ -56,7 +56,7 @@ export class Change {
 
   /** `values` are those that `reader.findDue` has returned. */
   constructor(loop: MainLoop, host: Host, replicas: ReplicaSet, replica: Replica, values: ConfigValues) {
-    this.reader = replica.reader as Reader;
+    this.reader = replica.reader as ReplicaReader;
     this.#loop = loop;
     this.#host = host;
     this.#replicas = replicas;
@@ -68,10 +68,10 @@ export class Change {
     const mayInterrupt = canReload(replica.instance, values) || changeStopsFirst(replica);
     this.#turn = mayInterrupt ? host.registry.takeTurn(replica.spec) : undefined;
     this.#failedAttempts = this.#turn && loop.track(this.#turn.granted);
-    this.#registry = new Poll(loop, async () => ({
+    this.#registry = new Poller(loop, async () => ({
       isUsable: await host.registry.takesInstances(replica.spec),
     }));
-    this.#machine = new StateMachine<ChangeState>(loop, 'queueing', {
+    this.#machine = new FiniteStateMachine<ChangeState>(loop, 'queueing', {
       queueing: { next: () => this.#awaitTurn() },
       reloading: { enter: () => this.#startReload(), next: () => this.#awaitReload() },
       replacing: { enter: () => this.#startReplacement(), next: () => this.#awaitReplacement() },
@@ -142,7 +142,7 @@ export class Change {
   }
 
   /** Tells whether the program leaves a trial while the registry can give it neither a turn nor a new entry. Returns `undefined` until that is known. */
-  #mustRetreatAlone({ isRunning, delivery }: Instance, values: ConfigValues): boolean | undefined {
+  #mustRetreatAlone({ isRunning, delivery }: SupervisedInstance, values: ConfigValues): boolean | undefined {
     if (!isRunning || !hasTrial(delivery.values) || hasTrial(values)) return false;
 
     const registry = this.#registry.readLatest(DEADLINES.config.registryMs);

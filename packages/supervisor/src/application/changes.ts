@@ -1,7 +1,7 @@
-import type { Reader } from '../configs/reader.ts';
+import type { ReplicaReader } from '../configs/reader.ts';
 import type { Host } from '../core/host.ts';
 import type { MainLoop } from '../core/main-loop.ts';
-import { Change } from './change.ts';
+import { Reconfiguration } from './change.ts';
 import type { Replica } from './replica.ts';
 import type { ReplicaSet } from './replica-set.ts';
 
@@ -12,7 +12,7 @@ export class Changes {
   readonly #replicas: ReplicaSet;
   readonly #isReserved: (key: string) => boolean;
   /** The latest change of each service, by its key. */
-  readonly #latest = new Map<string, Change>();
+  readonly #latest = new Map<string, Reconfiguration>();
 
   /** No change of a service begins while `isReserved`. */
   constructor(loop: MainLoop, host: Host, replicas: ReplicaSet, isReserved: (key: string) => boolean) {
@@ -31,7 +31,7 @@ export class Changes {
     return this.#latest.get(key)?.isDone === false;
   }
 
-  /** `Change.cancel` explains it. */
+  /** `Reconfiguration.cancel` explains it. */
   cancel(key: string): void {
     this.#latest.get(key)?.cancel();
   }
@@ -50,7 +50,7 @@ export class Changes {
   }
 
   /** Returns whether a change has begun. */
-  #serve(reader: Reader): boolean {
+  #serve(reader: ReplicaReader): boolean {
     const { key } = reader.history.spec;
     const change = this.#latest.get(key);
     const isUnderWay = change?.reader === reader && change.isUnderWay;
@@ -72,7 +72,7 @@ export class Changes {
     const values = reader.findDue(replica.instance);
     if (!values) return false;
 
-    this.#latest.set(key, new Change(this.#loop, this.#host, this.#replicas, replica, values));
+    this.#latest.set(key, new Reconfiguration(this.#loop, this.#host, this.#replicas, replica, values));
     this.#replicas.putLast(reader);
     return true;
   }

@@ -1,7 +1,7 @@
 import type { Host } from '../core/host.ts';
 import type { MainLoop } from '../core/main-loop.ts';
 import type { ServiceSpec, Signal } from '../core/service-spec.ts';
-import type { Instance } from '../instance/instance.ts';
+import type { SupervisedInstance } from '../instance/instance.ts';
 import type { Stop } from '../instance/stop.ts';
 import { Changes } from './changes.ts';
 import type { Replica } from './replica.ts';
@@ -16,7 +16,7 @@ export class LoneService {
   readonly #changes: Changes;
   readonly #first: Replica;
   /** The instance that the stop has found. */
-  #last: Instance | undefined;
+  #last: SupervisedInstance | undefined;
 
   /** Lists the instance as `starting`. The registry must have prepared `spec`, which has one replica. */
   constructor(loop: MainLoop, host: Host, spec: ServiceSpec) {
@@ -30,12 +30,12 @@ export class LoneService {
   }
 
   /** There are two while one replaces the other. */
-  get instances(): Instance[] {
+  get instances(): SupervisedInstance[] {
     return this.#replicas.all.map(({ instance }) => instance);
   }
 
   /** The instance that stands for the service, and whose ending is that of the service. */
-  get instance(): Instance {
+  get instance(): SupervisedInstance {
     const { instances } = this;
     return this.#last ?? instances.find(({ isRunning }) => isRunning) ?? instances[0] ?? this.#first.instance;
   }
@@ -69,7 +69,7 @@ export class LoneService {
     for (const replica of this.#replicas.all) replica.stop(stop);
   }
 
-  /** `Instance.hurry` explains it. */
+  /** `SupervisedInstance.hurry` explains it. */
   hurry(signal: Signal): void {
     for (const instance of this.instances) instance.hurry(signal);
   }

@@ -1,5 +1,5 @@
 /** The pure decisions on the order in which an application's services start and stop. */
-import type { Call } from '../core/host.ts';
+import type { ServiceEdge } from '../core/host.ts';
 import type { Dependency, ServiceSpec } from '../core/service-spec.ts';
 import type { Obstacle, Replica, ReplicaStatus } from './replica.ts';
 
@@ -59,7 +59,7 @@ export type StopOrder = ReadonlyMap<string, ReadonlySet<string>>;
  * Orders a stop so that a service outlives those that use it. Where services use each other in a cycle, the weakest evidence is
  * left out: `depends_on` counts most, then an upstream, and then the `calls` that the registry has seen.
  */
-export function planStopOrder(specs: readonly ServiceSpec[], calls: readonly Call[]): StopOrder {
+export function planStopOrder(specs: readonly ServiceSpec[], calls: readonly ServiceEdge[]): StopOrder {
   const uses: readonly ((user: ServiceSpec, used: ServiceSpec) => boolean)[] = [
     (user, used) => user.dependsOn.some(({ key }) => key === used.key),
     (user, used) => user.upstreams.some(({ service }) => service === used.name),

@@ -1,6 +1,6 @@
 import { Failures } from '../configs/failures.ts';
-import { History } from '../configs/history.ts';
-import { Reader } from '../configs/reader.ts';
+import { ValueHistory } from '../configs/history.ts';
+import { ReplicaReader } from '../configs/reader.ts';
 import type { Host, Say } from '../core/host.ts';
 import type { MainLoop } from '../core/main-loop.ts';
 import type { ServiceSpec } from '../core/service-spec.ts';
@@ -15,7 +15,7 @@ const FINAL_STATUSES: readonly ReplicaStatus[] = ['completed', 'failed', 'stoppi
 export class ReplicaSet {
   all: readonly Replica[] = [];
   /** The replicas with the same spec and the same number share a reader. */
-  readers: readonly Reader[] = [];
+  readers: readonly ReplicaReader[] = [];
   readonly #loop: MainLoop;
   readonly #host: Host;
   /** A service keeps its place in `all` across restarts. */
@@ -51,18 +51,18 @@ export class ReplicaSet {
   }
 
   /** Returns the newest replica that a reader answers for. */
-  findCurrent(reader: Reader): Replica | undefined {
+  findCurrent(reader: ReplicaReader): Replica | undefined {
     return this.all.findLast(
       (replica) => replica.reader === reader && !FINAL_STATUSES.includes(replica.status),
     );
   }
 
   /** Lets the other readers go first, so that values that keep changing reach all replicas. */
-  putLast(reader: Reader): void {
+  putLast(reader: ReplicaReader): void {
     this.readers = [...this.readers.filter((other) => other !== reader), reader];
   }
 
-  dismiss(reader: Reader): void {
+  dismiss(reader: ReplicaReader): void {
     reader.close();
     this.readers = this.readers.filter((other) => other !== reader);
     if (!this.readers.some(({ history }) => history === reader.history)) reader.history.cancelChecks();
@@ -78,14 +78,14 @@ export class ReplicaSet {
     return this.#startTimes.getOrInsertComputed(key, () => new StartTime());
   }
 
-  #findReader(spec: ServiceSpec, index: number): Reader {
+  #findReader(spec: ServiceSpec, index: number): ReplicaReader {
     const siblings = this.readers.filter(({ history }) => history.spec === spec);
     const known = siblings.find((reader) => reader.index === index);
     if (known) return known;
 
     const memory = { failures: this.getFailures(spec.key), startTime: this.getStartTime(spec.key) };
-    const history = siblings[0]?.history ?? new History(this.#loop, this.#host, spec, memory);
-    const reader = new Reader(this.#loop, this.#host, history, index);
+    const history = siblings[0]?.history ?? new ValueHistory(this.#loop, this.#host, spec, memory);
+    const reader = new ReplicaReader(this.#loop, this.#host, history, index);
     this.readers = [...this.readers, reader];
     return reader;
   }

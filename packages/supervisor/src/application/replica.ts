@@ -1,12 +1,12 @@
 import { assert } from '@muster/base';
-import type { Reader } from '../configs/reader.ts';
+import type { ReplicaReader } from '../configs/reader.ts';
 import { DEADLINES } from '../core/deadlines.ts';
-import { describeEnding, type Ending, type Host, type Say } from '../core/host.ts';
+import { describeEnding, type ExitStatus, type Host, type Say } from '../core/host.ts';
 import type { MainLoop } from '../core/main-loop.ts';
 import { type ServiceSpec, spellField, takesCalls } from '../core/service-spec.ts';
-import { StateMachine } from '../core/state-machine.ts';
-import { Instance } from '../instance/instance.ts';
-import type { Delivery } from '../instance/instance-state.ts';
+import { FiniteStateMachine } from '../core/state-machine.ts';
+import { SupervisedInstance } from '../instance/instance.ts';
+import type { DeliveredValues } from '../instance/instance-state.ts';
 import type { StartTime } from '../instance/start-time.ts';
 import type { Stop } from '../instance/stop.ts';
 
@@ -54,7 +54,7 @@ export type Obstacle = {
 /** A replica's place in its service. */
 type Place = {
   readonly index: number;
-  readonly reader: Reader | undefined;
+  readonly reader: ReplicaReader | undefined;
   readonly startTime: StartTime;
   /** Gets the news that the program has ended, and is not started again. */
   readonly sayEnd: Say;
@@ -68,15 +68,15 @@ export class Replica {
   /** The name before each line of the program's output. */
   readonly label: string;
   /** Follows the service's `configs`, if it has any. */
-  readonly reader: Reader | undefined;
+  readonly reader: ReplicaReader | undefined;
   /** The latest instance. */
-  instance: Instance;
+  instance: SupervisedInstance;
   /** How often the program has been started again. */
   restarts = 0;
 
   readonly #loop: MainLoop;
   readonly #host: Host;
-  readonly #machine: StateMachine<ReplicaState>;
+  readonly #machine: FiniteStateMachine<ReplicaState>;
   readonly #sayEnd: Say;
   #obstacle: Obstacle | undefined;
   /** The start that waits for its values. */
@@ -90,12 +90,12 @@ export class Replica {
     this.spec = spec;
     this.index = index;
     this.label = spec.replicas > 1 ? `${spec.key}-${index + 1}` : spec.key;
-    this.instance = new Instance(loop, host, spec, { label: this.label, startTime });
+    this.instance = new SupervisedInstance(loop, host, spec, { label: this.label, startTime });
     this.#loop = loop;
     this.#host = host;
     this.reader = reader;
     this.#sayEnd = sayEnd;
-    this.#machine = new StateMachine<ReplicaState>(loop, 'active', {
+    this.#machine = new FiniteStateMachine<ReplicaState>(loop, 'active', {
       active: { enter: () => this.#startAgain(), next: () => this.#awaitEnd() },
       backingOff: { enter: () => this.#chooseDelay(), next: () => this.#awaitDelay() },
       renewing: { enter: () => this.instance.stop({ cause: 'command' }), next: () => this.#awaitRemoval() },
@@ -153,8 +153,8 @@ export class Replica {
     this.#loop.wake();
   }
 
-  /** `Instance.start` explains `replacesWorking`. It holds only for the first instance, as does the `delivery` of a change. */
-  start(replacesWorking = false, delivery?: Delivery): void {
+  /** `SupervisedInstance.start` explains `replacesWorking`. It holds only for the first instance, as does the `delivery` of a change. */
+  start(replacesWorking = false, delivery?: DeliveredValues): void {
     if (this.#isStopRequested) return;
     this.#obstacle = undefined;
     if (!this.reader || delivery) {
@@ -188,7 +188,7 @@ export class Replica {
     this.#loop.wake();
   }
 
-  #classifyEnding({ status }: Ending): ReplicaStatus {
+  #classifyEnding({ status }: ExitStatus): ReplicaStatus {
     const { restart } = this.spec;
     // A bad value must not end a service for good.
     if (this.instance.hasCrashed && this.reader?.hasAlternative(this.instance)) return 'restarting';
@@ -238,7 +238,7 @@ export class Replica {
     this.#renews = false;
     this.restarts++;
     const place = { label: this.label, startTime: this.instance.startTime };
-    this.instance = new Instance(this.#loop, this.#host, this.spec, place, this.instance);
+    this.instance = new SupervisedInstance(this.#loop, this.#host, this.spec, place, this.instance);
     this.start();
   }
 

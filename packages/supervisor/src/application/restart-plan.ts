@@ -12,7 +12,7 @@ export type RestartOptions = {
 };
 
 /** One step of a restart. */
-export type Batch = {
+export type RestartBatch = {
   /** The numbers of the new replicas. */
   readonly indexes: readonly number[];
   /** The replicas that they replace. */
@@ -22,7 +22,11 @@ export type Batch = {
 };
 
 /** Returns at least one batch. Programs that can run side by side are replaced one at a time, and all others at once. */
-export function planRestart(spec: ServiceSpec, old: readonly Replica[], joinsRollout: boolean): Batch[] {
+export function planRestart(
+  spec: ServiceSpec,
+  old: readonly Replica[],
+  joinsRollout: boolean,
+): RestartBatch[] {
   const indexes = Array.from({ length: spec.replicas }, (_, index) => index);
   const stopsFirst = mustStopFirst(spec, old);
   if (stopsFirst || joinsRollout || indexes.length === 0) return [{ indexes, old, stopsFirst }];
@@ -42,7 +46,7 @@ export function planRestart(spec: ServiceSpec, old: readonly Replica[], joinsRol
 }
 
 /** A change of the `configs` replaces one replica, and leaves the others. */
-export function planChange(old: Replica): Batch[] {
+export function planChange(old: Replica): RestartBatch[] {
   return [{ indexes: [old.index], old: [old], stopsFirst: changeStopsFirst(old) }];
 }
 

@@ -3,21 +3,21 @@ import { DEADLINES } from '../core/deadlines.ts';
 import { describeEnding, type Host, type RolloutProgress, type Say } from '../core/host.ts';
 import type { MainLoop, Task } from '../core/main-loop.ts';
 import { Notices } from '../core/notices.ts';
-import { Poll } from '../core/poll.ts';
+import { Poller } from '../core/poll.ts';
 import { type ServiceSpec, speaksHttp, spellField, takesCalls } from '../core/service-spec.ts';
-import { StateMachine } from '../core/state-machine.ts';
-import type { Instance } from '../instance/instance.ts';
-import type { Delivery } from '../instance/instance-state.ts';
+import { FiniteStateMachine } from '../core/state-machine.ts';
+import type { SupervisedInstance } from '../instance/instance.ts';
+import type { DeliveredValues } from '../instance/instance-state.ts';
 import { findObstacle } from './order.ts';
 import type { Obstacle, Replica } from './replica.ts';
 import { checkPortFree, haveStopped, listCut, type ReplicaSet } from './replica-set.ts';
 import {
-  type Batch,
   changesVersion,
   decideJoining,
   mayHoldPort,
   planChange,
   planRestart,
+  type RestartBatch,
   type RestartOptions,
   sharesId,
 } from './restart-plan.ts';
@@ -47,7 +47,7 @@ type RestartState =
 /** What the supervisor adds to the user's options. */
 type Order = RestartOptions & {
   /** The restart is a change of the `configs`, and replaces only `old`. Without a `delivery`, the successor gets the values of any other start. */
-  readonly change?: { readonly old: Replica; readonly delivery: Delivery | undefined };
+  readonly change?: { readonly old: Replica; readonly delivery: DeliveredValues | undefined };
   /** Tells whether such a change of the service is under way, for which this restart waits. */
   isChanging?(): boolean;
 };
@@ -59,7 +59,7 @@ export class Restart {
   /** The labels of the old replicas whose connections were still in use at their stop. */
   readonly cut = new Set<string>();
   /** The instance whose last lines explain the failure. */
-  culprit: Instance | undefined;
+  culprit: SupervisedInstance | undefined;
   /** What that instance did wrong, in words that may go to the registry. */
   harm: string | undefined;
   isCancelled = false;
@@ -73,18 +73,18 @@ export class Restart {
   readonly #options: Order;
   readonly #say: Say;
   readonly #notices: Notices;
-  readonly #machine: StateMachine<RestartState>;
+  readonly #machine: FiniteStateMachine<RestartState>;
   readonly #preparation: Task;
-  readonly #rollout: Poll<RolloutProgress | undefined>;
+  readonly #rollout: Poller<RolloutProgress | undefined>;
   /** Whether each old instance has answered without a server error. */
   #oldAnswers: Task<boolean>[] = [];
-  #remaining: Batch[] = [];
-  #batch: Batch = { indexes: [], old: [], stopsFirst: false };
+  #remaining: RestartBatch[] = [];
+  #batch: RestartBatch = { indexes: [], old: [], stopsFirst: false };
   /** The new replicas of this batch, and the first instance of each. */
   #added: Replica[] = [];
-  #candidates: Instance[] = [];
+  #candidates: SupervisedInstance[] = [];
   /** The same for the earlier batches. */
-  readonly #accepted = new Map<Replica, Instance>();
+  readonly #accepted = new Map<Replica, SupervisedInstance>();
   /** The old replicas that were active when they were stopped. */
   readonly #interrupted: Replica[] = [];
   readonly #restored: Replica[] = [];
@@ -107,8 +107,8 @@ export class Restart {
     this.#say = say;
     this.#notices = new Notices(say);
     this.#preparation = loop.track(options.change ? Promise.resolve() : this.#prepare());
-    this.#rollout = new Poll(loop, () => host.registry.readRollout(spec));
-    this.#machine = new StateMachine<RestartState>(loop, 'preparing', {
+    this.#rollout = new Poller(loop, () => host.registry.readRollout(spec));
+    this.#machine = new FiniteStateMachine<RestartState>(loop, 'preparing', {
       preparing: { next: () => this.#awaitPreparation() },
       askingOld: { enter: () => this.#askOld(), next: () => this.#awaitOldAnswers() },
       announcing: { enter: () => this.#beginBatch(), next: () => this.#awaitAnnouncement() },
@@ -228,7 +228,7 @@ export class Restart {
   }
 
   #beginBatch(): void {
-    this.#batch = this.#remaining.shift() as Batch;
+    this.#batch = this.#remaining.shift() as RestartBatch;
     for (const replica of this.#added) this.#accepted.set(replica, replica.instance);
     this.#added = [];
     this.#candidates = [];
@@ -303,7 +303,7 @@ export class Restart {
   }
 
   /** A value must not be blamed for an outage of the registry. */
-  #isOverdue({ awaitsRegistry, isReady }: Instance): boolean {
+  #isOverdue({ awaitsRegistry, isReady }: SupervisedInstance): boolean {
     // The moment for which a program must stay ready is no part of its start period.
     if (isReady && this.#options.timeoutMs === undefined) return false;
     if (this.#options.change && awaitsRegistry) this.#excusedAtMs = this.#loop.nowMs;
@@ -311,7 +311,7 @@ export class Restart {
   }
 
   /** `#detectFault` has ruled out the endings that are failures. */
-  #isProven(instance: Instance): boolean {
+  #isProven(instance: SupervisedInstance): boolean {
     if (this.#spec.kind === 'job' || instance.ending) return instance.hasEnded;
     return instance.hasBeenReadyFor(DEADLINES.restart.minReadyMs);
   }
@@ -327,7 +327,7 @@ export class Restart {
     return false;
   }
 
-  #findFault({ ending, state, isUnhealthy, hasRegressed, problem }: Instance): string | undefined {
+  #findFault({ ending, state, isUnhealthy, hasRegressed, problem }: SupervisedInstance): string | undefined {
     if (ending) return ending.status === 0 && this.#mayComplete ? undefined : describeEnding(ending);
     if (hasRegressed) return `it answers with an error where the old one does not: ${problem}`;
     return state === 'serving' && isUnhealthy ? `it has become unhealthy: ${problem}` : undefined;
@@ -497,7 +497,7 @@ export class Restart {
     this.error ??= new SupervisorError(`${this.#spec.key} was not replaced, because ${reason}`);
   }
 
-  #blame(instance: Instance, problem: string): void {
+  #blame(instance: SupervisedInstance, problem: string): void {
     const { key, kind } = this.#spec;
     this.culprit = instance;
     this.harm = describeHarm(instance);
@@ -519,7 +519,7 @@ export class Restart {
   }
 }
 
-export function describeSuccess({ id, spec, url, ending }: Instance): string {
+export function describeSuccess({ id, spec, url, ending }: SupervisedInstance): string {
   if (ending) return `${id} has completed`;
   return takesCalls(spec) ? `${id} serves at ${url}` : `${id} runs`;
 }

@@ -1,8 +1,8 @@
 import { DEADLINES } from '../core/deadlines.ts';
-import type { Call, Host, Say } from '../core/host.ts';
+import type { Host, Say, ServiceEdge } from '../core/host.ts';
 import type { MainLoop, Task } from '../core/main-loop.ts';
 import type { ServiceSpec } from '../core/service-spec.ts';
-import { StateMachine } from '../core/state-machine.ts';
+import { FiniteStateMachine } from '../core/state-machine.ts';
 import type { Stop } from '../instance/stop.ts';
 import { Changes } from './changes.ts';
 import { findObstacle, planStopOrder, type StopOrder } from './order.ts';
@@ -30,14 +30,14 @@ export class Supervisor {
   readonly #host: Host;
   readonly #replicas: ReplicaSet;
   readonly #changes: Changes;
-  readonly #machine: StateMachine<SupervisorState>;
+  readonly #machine: FiniteStateMachine<SupervisorState>;
   /** The replicas of `start` whose programs have not been started yet. */
   readonly #waiting = new Set<Replica>();
   /** The latest restart of each service, by its key. */
   readonly #restarts = new Map<string, Restart>();
   #areAllAnnounced = false;
   #shutdown: Stop | undefined;
-  #calls: Task<readonly Call[]> | undefined;
+  #calls: Task<readonly ServiceEdge[]> | undefined;
   #stopOrder: StopOrder = new Map();
 
   constructor(loop: MainLoop, host: Host) {
@@ -50,7 +50,7 @@ export class Supervisor {
       this.#replicas,
       (key) => this.#restarts.get(key)?.allowsChanges === false,
     );
-    this.#machine = new StateMachine<SupervisorState>(loop, 'running', {
+    this.#machine = new FiniteStateMachine<SupervisorState>(loop, 'running', {
       running: { next: () => this.#run() },
       orderingStop: { enter: () => this.#askForCalls(), next: () => this.#awaitCalls() },
       stopping: { enter: () => this.#planStop(), next: () => this.#stopInOrder() },

@@ -1,11 +1,11 @@
 import { DEADLINES } from '../core/deadlines.ts';
-import type { Command, Configs, ConfigValues, Fault } from '../core/host.ts';
+import type { ConfigValues, Fault, LocalConfigs, RunningCommand } from '../core/host.ts';
 import type { MainLoop, Task } from '../core/main-loop.ts';
 import type { ServiceSpec } from '../core/service-spec.ts';
 import { areSameVersions, describeFault } from './values.ts';
 
 /** The outcome of a check. A `refusal` quotes no secret. */
-export type Verdict = { readonly refusal: string | undefined };
+export type CheckOutcome = { readonly refusal: string | undefined };
 
 /** A command with a time limit. */
 export class TimedCommand {
@@ -14,13 +14,13 @@ export class TimedCommand {
   fault: Fault | undefined;
 
   readonly #loop: MainLoop;
-  readonly #command: Command;
+  readonly #command: RunningCommand;
   readonly #name: string;
   readonly #outcome: Task<Fault | undefined>;
   readonly #startedAtMs: number;
 
   /** `name` is the command's field, such as `check`. */
-  constructor(loop: MainLoop, command: Command, name: string) {
+  constructor(loop: MainLoop, command: RunningCommand, name: string) {
     this.#loop = loop;
     this.#command = command;
     this.#name = name;
@@ -53,21 +53,21 @@ export class TimedCommand {
 type Check = { readonly values: ConfigValues; readonly command: TimedCommand };
 
 /** Runs the checks of a service, once for all of its replicas. */
-export class Checks {
+export class ConfigChecks {
   readonly #loop: MainLoop;
-  readonly #configs: Configs;
+  readonly #configs: LocalConfigs;
   readonly #spec: ServiceSpec;
   /** The oldest is first. */
   #recent: Check[] = [];
 
-  constructor(loop: MainLoop, configs: Configs, spec: ServiceSpec) {
+  constructor(loop: MainLoop, configs: LocalConfigs, spec: ServiceSpec) {
     this.#loop = loop;
     this.#configs = configs;
     this.#spec = spec;
   }
 
   /** Returns `undefined` while the check runs. A refusal holds only for some seconds, because its cause may lie outside the values. */
-  findVerdict(values: ConfigValues): Verdict | undefined {
+  findVerdict(values: ConfigValues): CheckOutcome | undefined {
     this.#recent = this.#recent.filter((check) => !this.#isStale(check));
     const known = this.#recent.find((check) => areSameVersions(check.values, values));
     const { endedAtMs, fault } = (known ?? this.#start(values)).command;

@@ -1,18 +1,18 @@
-import type { ConfigValue, ConfigValues } from '../core/host.ts';
-import type { Instance } from '../instance/instance.ts';
-import type { Entry } from './entry.ts';
-import type { Failure } from './failures.ts';
-import type { History } from './history.ts';
+import type { ConfigValues, EntryValue } from '../core/host.ts';
+import type { SupervisedInstance } from '../instance/instance.ts';
+import type { ConfigEntry } from './entry.ts';
+import type { ValueFailure } from './failures.ts';
+import type { ValueHistory } from './history.ts';
 import { hasTrial, isComplete, listChanged, NO_VALUE } from './values.ts';
 
-type Candidates = readonly (ConfigValue | undefined)[];
+type Candidates = readonly (EntryValue | undefined)[];
 
 /** Chooses among the values that the registry names and those that have worked. It changes nothing. */
-export class Choice {
-  readonly #entries: readonly Entry[];
-  readonly #history: History;
+export class ValueChooser {
+  readonly #entries: readonly ConfigEntry[];
+  readonly #history: ValueHistory;
 
-  constructor(entries: readonly Entry[], history: History) {
+  constructor(entries: readonly ConfigEntry[], history: ValueHistory) {
     this.#entries = entries;
     this.#history = history;
   }
@@ -40,7 +40,7 @@ export class Choice {
   }
 
   /** Returns the values that the instance should have. In place of one that has failed, it keeps its own if that is sound. */
-  findTarget({ delivery, isRunning, hasServed }: Instance): ConfigValues {
+  findTarget({ delivery, isRunning, hasServed }: SupervisedInstance): ConfigValues {
     const isSound = isRunning && hasServed && !delivery.isOnProbation;
     const sound = isSound ? delivery.values : this.#findFallback();
     return this.#entries.map(({ wanted, promoted }, index) =>
@@ -58,7 +58,7 @@ export class Choice {
   }
 
   /** Returns those of the values that have shown the least: those on trial, or else those that have never worked, or else those that have never started a program. */
-  listSuspects(values: ConfigValues): ConfigValue[] {
+  listSuspects(values: ConfigValues): EntryValue[] {
     if (hasTrial(values)) return values.filter(({ isTrial }) => isTrial);
 
     const { working, started = working } = this.#history;
@@ -67,12 +67,12 @@ export class Choice {
   }
 
   /** Leaves out the values that no program would get again. */
-  keepCurrent(values: ConfigValues): ConfigValue[] {
+  keepCurrent(values: ConfigValues): EntryValue[] {
     const current = this.#listCurrentVersions();
     return values.filter(({ versions }) => current.includes(versions));
   }
 
-  findFailure(value: ConfigValue): Failure | undefined {
+  findFailure(value: EntryValue): ValueFailure | undefined {
     const { failures } = this.#history;
     return failures.isSuspect(value) ? failures.find(value, this.#listCurrentVersions()) : undefined;
   }
@@ -83,7 +83,7 @@ export class Choice {
   }
 
   /** Returns the first of `candidates` that exists and has not failed, or else the first of `fallbacks` that exists. */
-  #chooseUsable(candidates: Candidates, fallbacks: Candidates): ConfigValue {
+  #chooseUsable(candidates: Candidates, fallbacks: Candidates): EntryValue {
     const usable = candidates.filter((value) => value && !this.findFailure(value));
     return [...usable, ...fallbacks].find((value) => value?.text !== undefined) ?? NO_VALUE;
   }

@@ -1,16 +1,16 @@
 import { DEADLINES } from '../core/deadlines.ts';
-import type { ConfigAnswer, ConfigSubscription, ConfigValue, Host, ReaderName } from '../core/host.ts';
+import type { ConfigAnswer, ConfigSubscription, EntryValue, Host, ReaderName } from '../core/host.ts';
 import type { MainLoop } from '../core/main-loop.ts';
 import type { ConfigSpec, ServiceSpec } from '../core/service-spec.ts';
 
 /** What the registry wants of one reader for one entry of `configs`. */
-export class Entry {
+export class ConfigEntry {
   readonly spec: ConfigSpec;
   /** The value to use now, which is the promoted one unless the reader takes part in a trial. */
-  wanted: ConfigValue | undefined;
-  promoted: ConfigValue | undefined;
+  wanted: EntryValue | undefined;
+  promoted: EntryValue | undefined;
   /** The value to check, until that is answered or withdrawn. */
-  offer: ConfigValue | undefined;
+  offer: EntryValue | undefined;
   /** Why the registry refuses to tell the value. */
   refusal: string | undefined;
   /** When the promoted text has last changed. */
@@ -18,9 +18,9 @@ export class Entry {
 
   readonly #loop: MainLoop;
   #subscription: ConfigSubscription | undefined;
-  readonly #answers = new WeakMap<ConfigValue, ConfigAnswer>();
+  readonly #answers = new WeakMap<EntryValue, ConfigAnswer>();
   /** The latest offer or value to take. */
-  #heard: ConfigValue | undefined;
+  #heard: EntryValue | undefined;
   #isUncounted = false;
   #newsAtMs = Number.NEGATIVE_INFINITY;
 
@@ -48,7 +48,7 @@ export class Entry {
     host: Host,
     service: ServiceSpec,
     reader: ReaderName | undefined,
-    saved: ConfigValue | undefined,
+    saved: EntryValue | undefined,
     onWithdrawal: () => void,
   ): void {
     this.#subscription = host.registry.followConfig(service, this.spec, {
@@ -78,7 +78,7 @@ export class Entry {
   }
 
   /** Sends an answer if it is news. A value that was taken stays so while the program restarts. */
-  answer(value: ConfigValue, answer: ConfigAnswer): void {
+  answer(value: EntryValue, answer: ConfigAnswer): void {
     const last = this.#answers.get(value)?.state;
     if (last === answer.state || (last === 'taken' && answer.state === 'taking')) return;
     this.#answers.set(value, answer);
@@ -104,11 +104,11 @@ export class Entry {
     this.#subscription = undefined;
   }
 
-  #send(value: ConfigValue, answer: ConfigAnswer): void {
+  #send(value: EntryValue, answer: ConfigAnswer): void {
     this.#subscription?.answer(value, this.#isUncounted ? { ...answer, isUncounted: true } : answer);
   }
 
-  #take(value: ConfigValue): void {
+  #take(value: EntryValue): void {
     this.#hear(value);
     this.wanted = value;
     this.offer = undefined;
@@ -119,7 +119,7 @@ export class Entry {
   }
 
   /** News that keeps coming does not prolong the wait for the other entries. */
-  #hear(value: ConfigValue): void {
+  #hear(value: EntryValue): void {
     const { text } = value;
     const { nowMs } = this.#loop;
     this.#heard = value;

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Failure, Failures } from './failures.ts';
+import { Failures, type ValueFailure } from './failures.ts';
 
 const PROMOTED = { text: '2', versions: 'web v2', isTrial: false, isSecret: false };
 const TRIAL = { ...PROMOTED, isTrial: true };
 const CURRENT = ['web v1', 'web v2'];
-const CRASH: Failure = { suspects: ['web v2'], state: 'failed', reason: 'it crashed' };
+const CRASH: ValueFailure = { suspects: ['web v2'], state: 'failed', reason: 'it crashed' };
 
 test('a forgiven value stays failed during its trial, and gets another chance once it is promoted', () => {
   const failures = new Failures();

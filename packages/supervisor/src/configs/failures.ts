@@ -1,10 +1,10 @@
-import type { ConfigValue } from '../core/host.ts';
+import type { EntryValue } from '../core/host.ts';
 
 /** A service remembers this many failures. Only those of the latest versions matter. */
 const FAILURES_MAX = 32;
 
 /** Values that were tried together, and that a service cannot use. */
-export type Failure = {
+export type ValueFailure = {
   /** The `versions` of each value that was new. Any of them may be the cause. */
   readonly suspects: readonly string[];
   /** A value that is `refused` has changed nothing, and one that has `failed` was given to a program. */
@@ -15,16 +15,16 @@ export type Failure = {
 
 /** The failures of one service, so that its replicas do not repeat them. */
 export class Failures {
-  #all: readonly Failure[] = [];
+  #all: readonly ValueFailure[] = [];
   /** The failures since the last `forgive`. */
-  #unforgiven: readonly Failure[] = [];
+  #unforgiven: readonly ValueFailure[] = [];
 
-  isSuspect({ versions }: ConfigValue): boolean {
+  isSuspect({ versions }: EntryValue): boolean {
     return this.#all.some(({ suspects }) => suspects.includes(versions));
   }
 
   /** Returns false if the failure was known, and has not been forgiven. */
-  add(failure: Failure): boolean {
+  add(failure: ValueFailure): boolean {
     if (this.#unforgiven.some((known) => haveSameSuspects(known, failure))) return false;
     this.#all = putLast(this.#all, failure);
     this.#unforgiven = putLast(this.#unforgiven, failure);
@@ -32,7 +32,7 @@ export class Failures {
   }
 
   /** Returns the failure of a value. It lapses once any of its suspects is not among the `current` versions, because the successor may be the repair. */
-  find({ versions, isTrial }: ConfigValue, current: readonly string[]): Failure | undefined {
+  find({ versions, isTrial }: EntryValue, current: readonly string[]): ValueFailure | undefined {
     const binding = isTrial ? this.#all : this.#unforgiven;
     return binding.find(
       ({ suspects }) => suspects.includes(versions) && suspects.every((suspect) => current.includes(suspect)),
@@ -45,9 +45,10 @@ export class Failures {
   }
 }
 
-const haveSameSuspects = (a: Failure, b: Failure): boolean => a.suspects.join() === b.suspects.join();
+const haveSameSuspects = (a: ValueFailure, b: ValueFailure): boolean =>
+  a.suspects.join() === b.suspects.join();
 
-function putLast(failures: readonly Failure[], failure: Failure): Failure[] {
+function putLast(failures: readonly ValueFailure[], failure: ValueFailure): ValueFailure[] {
   const others = failures.filter((known) => !haveSameSuspects(known, failure));
   return [...others, failure].slice(-FAILURES_MAX);
 }

@@ -1,9 +1,9 @@
-import type { Configs, ConfigValue, ConfigValues, Host, SavedValue } from '../core/host.ts';
+import type { ConfigValues, EntryValue, Host, LocalConfigs, SavedEntry } from '../core/host.ts';
 import type { MainLoop } from '../core/main-loop.ts';
 import type { ServiceSpec } from '../core/service-spec.ts';
-import type { Delivery } from '../instance/instance-state.ts';
+import type { DeliveredValues } from '../instance/instance-state.ts';
 import type { StartTime } from '../instance/start-time.ts';
-import { Checks, type Verdict } from './checks.ts';
+import { type CheckOutcome, ConfigChecks } from './checks.ts';
 import type { Failures } from './failures.ts';
 import { haveSameTexts, isComplete, NO_VALUE } from './values.ts';
 
@@ -14,7 +14,7 @@ export type Memory = {
 };
 
 /** What the replicas of one `ServiceSpec` know together: which values have worked, have passed their checks, or have failed. */
-export class History {
+export class ValueHistory {
   readonly spec: ServiceSpec;
   readonly failures: Failures;
   /** The last promoted values that have worked, here or in an earlier process. Until a program has served, these are the last that passed the checks. */
@@ -24,8 +24,8 @@ export class History {
   /** Whether a program of the service is known to have opened its port. */
   hasListened: boolean;
 
-  readonly #configs: Configs;
-  readonly #checks: Checks;
+  readonly #configs: LocalConfigs;
+  readonly #checks: ConfigChecks;
   readonly #startTime: StartTime;
   /** The cache may be that of another release, with other checks. */
   #isWorkingChecked = false;
@@ -35,10 +35,10 @@ export class History {
     this.spec = spec;
     this.failures = failures;
     this.#configs = configs;
-    this.#checks = new Checks(loop, configs, spec);
+    this.#checks = new ConfigChecks(loop, configs, spec);
     this.#startTime = startTime;
 
-    const saved = spec.configs.map((entry): SavedValue => configs.readSaved(spec, entry) ?? NO_VALUE);
+    const saved = spec.configs.map((entry): SavedEntry => configs.readSaved(spec, entry) ?? NO_VALUE);
     this.working = saved.map(({ lastStart, ...value }) => value);
     this.hasListened = saved.every(({ lastStart }) => lastStart?.kind === spec.kind);
     if (!this.hasListened) return;
@@ -53,19 +53,19 @@ export class History {
   }
 
   /** Returns `undefined` while the checks run. Values that have worked in this process need none. */
-  findVerdict(values: ConfigValues): Verdict | undefined {
+  findVerdict(values: ConfigValues): CheckOutcome | undefined {
     const isKnown = this.#isWorkingChecked && haveSameTexts(values, this.working);
     return isKnown ? { refusal: undefined } : this.#checks.findVerdict(values);
   }
 
   /** Prepares the start of a program with promoted values that have passed the checks. */
-  admit(values: ConfigValues): Delivery {
+  admit(values: ConfigValues): DeliveredValues {
     if (!this.started || haveSameTexts(values, this.working)) this.noteWorking(values);
     return this.prepareStart(values);
   }
 
   /** Only a program that has served once is tried again with other values. Any other may be a job, and must not run twice. */
-  prepareStart(values: ConfigValues): Delivery {
+  prepareStart(values: ConfigValues): DeliveredValues {
     return { values, isOnProbation: this.started !== undefined && !haveSameTexts(values, this.started) };
   }
 
@@ -106,7 +106,7 @@ export class History {
       );
   }
 
-  #describe(working: ConfigValue, started: ConfigValue | undefined): SavedValue {
+  #describe(working: EntryValue, started: EntryValue | undefined): SavedEntry {
     if (!started || working.text === undefined) return working;
 
     const lastStart = { kind: this.spec.kind, tookMs: this.#savedStartMs };

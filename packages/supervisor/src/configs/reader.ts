@@ -1,22 +1,22 @@
 import { DEADLINES } from '../core/deadlines.ts';
 import {
   type ConfigAnswer,
-  type ConfigValue,
   type ConfigValues,
   describeEnding,
+  type EntryValue,
   type Host,
 } from '../core/host.ts';
 import type { MainLoop, Task } from '../core/main-loop.ts';
 import { adviseKinds, spellField } from '../core/service-spec.ts';
-import { StateMachine } from '../core/state-machine.ts';
+import { FiniteStateMachine } from '../core/state-machine.ts';
 import { Past } from '../evidence/past.ts';
-import type { Side } from '../evidence/sampler.ts';
-import type { Instance } from '../instance/instance.ts';
-import type { Delivery } from '../instance/instance-state.ts';
-import { Choice } from './choice.ts';
-import { Entry } from './entry.ts';
-import type { Failure } from './failures.ts';
-import type { History } from './history.ts';
+import type { TrialSide } from '../evidence/sampler.ts';
+import type { SupervisedInstance } from '../instance/instance.ts';
+import type { DeliveredValues } from '../instance/instance-state.ts';
+import { ValueChooser } from './choice.ts';
+import { ConfigEntry } from './entry.ts';
+import type { ValueFailure } from './failures.ts';
+import type { ValueHistory } from './history.ts';
 import {
   areSameVersions,
   describeVersions,
@@ -44,36 +44,36 @@ type ReaderState =
  * Follows the `configs` of one replica of a service, decides which values its program is to have, and answers the registry.
  * It stays when a change replaces the replica, so that a rollout sees one reader throughout.
  */
-export class Reader {
-  readonly history: History;
+export class ReplicaReader {
+  readonly history: ValueHistory;
   /** The replica's number within its service. */
   readonly index: number;
 
   readonly #loop: MainLoop;
   readonly #host: Host;
-  readonly #entries: readonly Entry[];
-  readonly #choice: Choice;
-  readonly #machine: StateMachine<ReaderState>;
+  readonly #entries: readonly ConfigEntry[];
+  readonly #choice: ValueChooser;
+  readonly #machine: FiniteStateMachine<ReaderState>;
   readonly #past = new Past();
   /** The instance that the registry knows as the reader's. */
   #namedId: string | undefined;
   /** Whether the registry has accepted a connection when the reader began. */
   #reachability: Task<boolean> | undefined;
   /** The latest instance whose program was started. */
-  #latest: Instance | undefined;
+  #latest: SupervisedInstance | undefined;
   /** The instance that has led to the state `crashed`. */
-  #crashed: Instance | undefined;
+  #crashed: SupervisedInstance | undefined;
   #isClosed = false;
 
-  constructor(loop: MainLoop, host: Host, history: History, index: number) {
+  constructor(loop: MainLoop, host: Host, history: ValueHistory, index: number) {
     this.history = history;
     this.index = index;
     this.#loop = loop;
     this.#host = host;
-    this.#entries = history.spec.configs.map((spec) => new Entry(loop, spec));
-    this.#choice = new Choice(this.#entries, history);
+    this.#entries = history.spec.configs.map((spec) => new ConfigEntry(loop, spec));
+    this.#choice = new ValueChooser(this.#entries, history);
     const unlessClosed = (next: () => ReaderState | undefined) => () => (this.#isClosed ? 'closed' : next());
-    this.#machine = new StateMachine<ReaderState>(loop, 'idle', {
+    this.#machine = new FiniteStateMachine<ReaderState>(loop, 'idle', {
       idle: { next: unlessClosed(() => (this.#namedId === undefined ? undefined : 'hearing')) },
       hearing: { enter: () => this.#subscribe(), next: unlessClosed(() => this.#awaitPromoted()) },
       following: { next: unlessClosed(() => this.#follow()) },
@@ -100,7 +100,7 @@ export class Reader {
   }
 
   /** Returns what a program starts with outside a change, or a clause that says what it waits for. Returns `undefined` during a short wait. */
-  chooseStart(): Delivery | string | undefined {
+  chooseStart(): DeliveredValues | string | undefined {
     if (this.#machine.state === 'hearing' || !this.#hasGathered()) return undefined;
 
     const newest = this.#choice.findNewest();
@@ -122,7 +122,7 @@ export class Reader {
   }
 
   /** Returns the values to change the instance to, once they have passed the checks. */
-  findDue(instance: Instance): ConfigValues | undefined {
+  findDue(instance: SupervisedInstance): ConfigValues | undefined {
     if (!this.#takesPart || this.#machine.state === 'sparing') return undefined;
     const values = this.#choice.findTarget(instance);
     if (!this.#hasGathered() || !this.#needsChange(instance, values)) return undefined;
@@ -136,35 +136,35 @@ export class Reader {
   }
 
   /** Tells whether the instance runs with the first value that its service has had, and that value's trial has ended badly. */
-  hasLostValue(instance: Instance): boolean {
+  hasLostValue(instance: SupervisedInstance): boolean {
     return instance.isRunning && this.#hasGathered() && !isComplete(this.#choice.findTarget(instance));
   }
 
   /** Tells whether earlier values may mend a crash of the instance. A program that ends well without ever opening its port has done its job. */
-  hasAlternative({ delivery, ending }: Instance): boolean {
+  hasAlternative({ delivery, ending }: SupervisedInstance): boolean {
     return delivery.isOnProbation && (ending?.status !== 0 || this.history.hasListened);
   }
 
-  /** `Choice.isWithdrawn` explains it. */
+  /** `ValueChooser.isWithdrawn` explains it. */
   isWithdrawn(values: ConfigValues, before: ConfigValues): boolean {
     return this.#hasGathered() && this.#choice.isWithdrawn(values, before);
   }
 
   /** Records that an instance could not be changed to `values`, of which the `suspects` may be the cause. */
-  giveUp(instance: Instance, values: ConfigValues, suspects: ConfigValues, outcome: Outcome): void {
+  giveUp(instance: SupervisedInstance, values: ConfigValues, suspects: ConfigValues, outcome: Outcome): void {
     instance.givenUp = values;
     this.#blame(suspects, outcome);
   }
 
   /** Puts the failure of an instance down to its values, if those are on probation. */
-  noteHarm(instance: Instance): void {
+  noteHarm(instance: SupervisedInstance): void {
     const { values, isOnProbation } = instance.delivery;
     if (isOnProbation)
       this.#blame(this.#choice.listSuspects(values), { state: 'failed', reason: describeHarm(instance) });
   }
 
   /** Learns from the replica's present instance, and tells the registry. While `isChanging`, the change decides whether the values work. */
-  watch(instance: Instance, isChanging: boolean): void {
+  watch(instance: SupervisedInstance, isChanging: boolean): void {
     if (!this.#takesPart) return;
     if (instance.program) this.#latest = instance;
     if (instance.url) this.history.hasListened = true;
@@ -228,7 +228,7 @@ export class Reader {
   }
 
   #evaluateCrash(): void {
-    const instance = this.#latest as Instance;
+    const instance = this.#latest as SupervisedInstance;
     this.#crashed = instance;
     if (this.hasAlternative(instance)) this.noteHarm(instance);
     // The program does not come up with the values that have worked either, so the promoted ones get another chance.
@@ -240,7 +240,7 @@ export class Reader {
   }
 
   /** Tells the user if the program does not get what the registry has. */
-  #admit(values: ConfigValues): Delivery {
+  #admit(values: ConfigValues): DeliveredValues {
     const { spec, started } = this.history;
     const others = values.filter(({ text }, index) => text !== this.#entries[index]?.promoted?.text);
     const origin =
@@ -249,13 +249,13 @@ export class Reader {
     return this.history.admit(values);
   }
 
-  #name({ id }: Instance): void {
+  #name({ id }: SupervisedInstance): void {
     if (id === this.#namedId) return;
     this.#namedId = id;
     for (const entry of this.#entries) entry.nameInstance(id);
   }
 
-  #consultSampler({ sampler, delivery }: Instance): void {
+  #consultSampler({ sampler, delivery }: SupervisedInstance): void {
     if (sampler) {
       sampler.past = this.#past;
       sampler.side = this.#findSide(delivery.values);
@@ -265,7 +265,7 @@ export class Reader {
   }
 
   /** The registry names an instance for a trial before that has the value, and also if its successor is to get it. */
-  #findSide(values: ConfigValues): Side | undefined {
+  #findSide(values: ConfigValues): TrialSide | undefined {
     const wanted = this.#entries.map((entry) => entry.wanted ?? NO_VALUE);
     if (hasTrial(listChanged(values, wanted))) return 'neither';
     if (hasTrial(values)) return 'trial';
@@ -283,7 +283,7 @@ export class Reader {
     return this.#entries.every(({ gatheredAtMs }) => this.#loop.hasReached(gatheredAtMs));
   }
 
-  #needsChange(instance: Instance, values: ConfigValues): boolean {
+  #needsChange(instance: SupervisedInstance, values: ConfigValues): boolean {
     const { givenUp, startTime, startedAtMs = 0 } = instance;
     if (!isComplete(values) || (givenUp && areSameVersions(values, givenUp))) return false;
     // The next start takes the promoted values by itself.
@@ -297,7 +297,7 @@ export class Reader {
   }
 
   /** Gives the instance's values their present versions, and ends their probation once they are promoted and work. */
-  #confirm(instance: Instance): void {
+  #confirm(instance: SupervisedInstance): void {
     const { delivery } = instance;
     const works = instance.hasBeenReadyFor(DEADLINES.restart.minReadyMs);
     const isLaunch = [instance.launchValues, this.history.working].every((known) =>
@@ -326,7 +326,14 @@ export class Reader {
     });
   }
 
-  #isHarmed({ spec, isUnhealthy, awaitsRegistry, hasServed, startTime, startedAtMs = 0 }: Instance): boolean {
+  #isHarmed({
+    spec,
+    isUnhealthy,
+    awaitsRegistry,
+    hasServed,
+    startTime,
+    startedAtMs = 0,
+  }: SupervisedInstance): boolean {
     if (!isUnhealthy || awaitsRegistry) return false;
     return hasServed || this.#loop.hasReached(startedAtMs + startTime.findPatienceMs(spec));
   }
@@ -342,7 +349,7 @@ export class Reader {
   }
 
   /** The offers of all entries are checked together, because one file may include another. */
-  #answerOffers(instance: Instance): void {
+  #answerOffers(instance: SupervisedInstance): void {
     if (!this.#entries.some(({ offer }) => offer)) return;
     const checked = this.#checkOffers(this.#choice.findTarget(instance));
     // The registry would choose a reader that has accepted for the trial.
@@ -367,7 +374,12 @@ export class Reader {
       : { state: 'refused', reason: verdict.refusal };
   }
 
-  #chooseAnswer(instance: Instance, wanted: ConfigValue, index: number, isChanging: boolean): ConfigAnswer {
+  #chooseAnswer(
+    instance: SupervisedInstance,
+    wanted: EntryValue,
+    index: number,
+    isChanging: boolean,
+  ): ConfigAnswer {
     const { values, isOnProbation } = instance.delivery;
     const target = this.#choice.findTarget(instance);
     if (wanted.text === undefined) {
@@ -395,11 +407,11 @@ export class Reader {
   }
 }
 
-type Outcome = Omit<Failure, 'suspects'>;
+type Outcome = Omit<ValueFailure, 'suspects'>;
 
 const NEEDS_VALUE = 'the program needs a value, and keeps the one that it has';
 
-function describeLack({ spec: { source }, promoted, refusal }: Entry): string {
+function describeLack({ spec: { source }, promoted, refusal }: ConfigEntry): string {
   const names = source.join(', ');
   if (refusal) return `it cannot read ${names}`;
   if (!promoted) return `no registry has told it the value of ${names}, and none is cached`;
@@ -407,7 +419,13 @@ function describeLack({ spec: { source }, promoted, refusal }: Entry): string {
 }
 
 /** The output of a program or of its health check may hold a secret, so none of it goes to the registry. */
-export function describeHarm({ spec, startTime, ending, hasRegressed, hasServed }: Instance): string {
+export function describeHarm({
+  spec,
+  startTime,
+  ending,
+  hasRegressed,
+  hasServed,
+}: SupervisedInstance): string {
   if (ending) return describeEnding(ending);
   if (hasRegressed) return 'the program answers with an error where its predecessor does not';
   if (hasServed) return 'the program has become unhealthy';

@@ -1,11 +1,11 @@
 import { DEADLINES } from '../core/deadlines.ts';
 import { type ConfigValues, describeEnding } from '../core/host.ts';
 import type { MainLoop, Task } from '../core/main-loop.ts';
-import { Poll } from '../core/poll.ts';
+import { Poller } from '../core/poll.ts';
 import { type ConfigSpec, type ServiceSpec, speaksHttp, takesCalls } from '../core/service-spec.ts';
-import { StateMachine } from '../core/state-machine.ts';
-import type { Instance } from '../instance/instance.ts';
-import type { Delivery } from '../instance/instance-state.ts';
+import { FiniteStateMachine } from '../core/state-machine.ts';
+import type { SupervisedInstance } from '../instance/instance.ts';
+import type { DeliveredValues } from '../instance/instance-state.ts';
 import { TimedCommand } from './checks.ts';
 import { describeFault } from './values.ts';
 
@@ -33,7 +33,7 @@ function listChangedEntries(
   return configs.filter((_, index) => values[index]?.text !== before[index]?.text);
 }
 
-export function canReload({ spec, isReady, delivery }: Instance, values: ConfigValues): boolean {
+export function canReload({ spec, isReady, delivery }: SupervisedInstance, values: ConfigValues): boolean {
   return isReady && listChangedEntries(spec, values, delivery.values).every(({ reload }) => reload);
 }
 
@@ -47,20 +47,20 @@ export class Reload {
   isIgnored = false;
 
   readonly #loop: MainLoop;
-  readonly #instance: Instance;
-  readonly #machine: StateMachine<ReloadState>;
-  readonly #before: Delivery;
+  readonly #instance: SupervisedInstance;
+  readonly #machine: FiniteStateMachine<ReloadState>;
+  readonly #before: DeliveredValues;
   readonly #values: ConfigValues;
   readonly #baseline: Task<boolean>;
   #remaining: NonNullable<ConfigSpec['reload']>[] = [];
   /** The files that the program must read. */
   #dueFiles: readonly string[];
   #command: TimedCommand | undefined;
-  #examination: Poll<{ readonly problem: string | undefined }> | undefined;
+  #examination: Poller<{ readonly problem: string | undefined }> | undefined;
   #problem: string | undefined;
   #isCancelled = false;
 
-  constructor(loop: MainLoop, instance: Instance, values: ConfigValues) {
+  constructor(loop: MainLoop, instance: SupervisedInstance, values: ConfigValues) {
     this.#loop = loop;
     this.#instance = instance;
     this.#before = instance.delivery;
@@ -71,7 +71,7 @@ export class Reload {
     this.#dueFiles = instance.loadedFiles.filter((file) => targets.includes(file));
     const isComparable = takesCalls(instance.spec) && speaksHttp(instance.spec);
     this.#baseline = loop.track(isComparable ? instance.answersWell() : Promise.resolve(false));
-    this.#machine = new StateMachine<ReloadState>(loop, 'asking', {
+    this.#machine = new FiniteStateMachine<ReloadState>(loop, 'asking', {
       asking: { next: () => this.#awaitBaseline() },
       telling: { enter: () => this.#replaceFiles(), next: () => this.#detectEnd() ?? this.#tell() },
       settling: { next: () => this.#detectEnd() ?? this.#awaitSettling() },
@@ -162,7 +162,7 @@ export class Reload {
 
   #examine(): void {
     const examine = async () => ({ problem: await this.#instance.examine(this.#baseline.value === true) });
-    this.#examination = new Poll(this.#loop, examine);
+    this.#examination = new Poller(this.#loop, examine);
   }
 
   #awaitProof(): ReloadState | undefined {

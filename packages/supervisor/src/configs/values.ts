@@ -1,15 +1,15 @@
 /** Pure comparisons of the values of a service's `configs`. */
-import type { ConfigValue, ConfigValues, Fault } from '../core/host.ts';
+import type { ConfigValues, EntryValue, Fault } from '../core/host.ts';
 
 /** Stands for the value of an entry while none is known. */
-export const NO_VALUE: ConfigValue = { text: undefined, versions: '', isTrial: false, isSecret: false };
+export const NO_VALUE: EntryValue = { text: undefined, versions: '', isTrial: false, isSecret: false };
 
 export const isComplete = (values: ConfigValues): boolean => values.every(({ text }) => text !== undefined);
 
 export const hasTrial = (values: ConfigValues): boolean => values.some(({ isTrial }) => isTrial);
 
 /** Returns the values whose text differs from that of the same entry in `before`. */
-export function listChanged(values: ConfigValues, before: ConfigValues): ConfigValue[] {
+export function listChanged(values: ConfigValues, before: ConfigValues): EntryValue[] {
   return values.filter(({ text }, index) => text !== before[index]?.text);
 }
 
@@ -18,7 +18,7 @@ export const haveSameTexts = (values: ConfigValues, others: ConfigValues): boole
 
 /** A version is another attempt than an earlier one with the same text. */
 export function areSameVersions(values: ConfigValues, others: ConfigValues): boolean {
-  const isSame = ({ versions }: ConfigValue, index: number) => versions === others[index]?.versions;
+  const isSame = ({ versions }: EntryValue, index: number) => versions === others[index]?.versions;
   return haveSameTexts(values, others) && values.every(isSame);
 }
 

@@ -1,5 +1,5 @@
 /** The interfaces through which the supervisor reaches the world. `musterd` implements them for a machine, and the simulator on virtual time. */
-import type { InstanceHealth, ReportRow, Rollout } from '@muster/contract';
+import type { AnswerSource, InstanceHealth, Rollout } from '@muster/contract';
 import type { CommandLine, ConfigSpec, ServiceKind, ServiceSpec, Signal } from './service-spec.ts';
 
 /** Prints a line for the user. */
@@ -9,8 +9,8 @@ export type Say = (text: string) => void;
 export interface Host {
   readonly processes: Processes;
   readonly ports: Ports;
-  readonly registry: Registry;
-  readonly configs: Configs;
+  readonly registry: SupervisorRegistry;
+  readonly configs: LocalConfigs;
   readonly say: Say;
   /** Returns a random id for an instance of the service. */
   createId(spec: ServiceSpec): string;
@@ -29,25 +29,25 @@ export type Launch = {
 };
 
 export interface Processes {
-  /** Writes the instance's files, and starts its program in a process group of its own. If either fails, the `Ending` has an `error`. */
+  /** Writes the instance's files, and starts its program in a process group of its own. If either fails, the `ExitStatus` has an `error`. */
   start(spec: ServiceSpec, launch: Launch): Started;
 }
 
 export type Started = {
   readonly program: Program;
-  readonly probe: Probe;
+  readonly probe: InstanceProbe;
   /** An instance without files may have no folder. */
   readonly folder?: ConfigFolder | undefined;
   /** A host without it has no evidence of the program's answers. */
-  readonly observer?: Observer;
+  readonly observer?: UsageObserver;
 };
 
 /** How a program has ended. */
-export type Ending =
+export type ExitStatus =
   | { readonly status: number; readonly signal?: never; readonly error?: string }
   | { readonly status?: never; readonly signal: Signal; readonly error?: never };
 
-export function describeEnding({ status, signal, error }: Ending): string {
+export function describeEnding({ status, signal, error }: ExitStatus): string {
   return error ?? `the program ended with ${signal ?? `exit status ${status}`}`;
 }
 
@@ -58,7 +58,7 @@ export type GroupState = 'running' | 'defunct' | 'gone';
 export interface Program {
   readonly pid: number | undefined;
   /** Resolves when the program itself has exited. Other processes of its group may still run. */
-  readonly exited: Promise<Ending>;
+  readonly exited: Promise<ExitStatus>;
   /** Signals only the program, as `kill` does. */
   signal(signal: Signal): void;
   /** Signals the whole group, as a terminal does. */
@@ -86,7 +86,7 @@ export type CheckResult = {
 };
 
 /** Examines one running program. */
-export interface Probe {
+export interface InstanceProbe {
   /** Looks whether the program listens or, if it registers itself, whether that registration serves. */
   locate(): Promise<Location>;
   /** Sends a request. The result is `passing` for any answer but 503 and its equivalents in gRPC. */
@@ -98,7 +98,7 @@ export interface Probe {
 }
 
 /** Finds out what others ask of one running program. */
-export interface Observer {
+export interface UsageObserver {
   /** Reads the program's Prometheus metrics, within a bounded time. */
   scrape(): Promise<Scrape>;
   /** Lists the open and the lately closed connections at the program's port, as far as the system tells. */
@@ -107,13 +107,13 @@ export interface Observer {
 
 export type Scrape = {
   /** They are absent if the scrape has failed, or if no metric counts the answers by status so far. */
-  readonly counters: Counters | undefined;
+  readonly counters: ProcessCounters | undefined;
   /** Whether the program has answered, and with something else than metrics. */
   readonly lacksMetrics: boolean;
 };
 
 /** What one process of a program has counted since its start. */
-export type Counters = {
+export type ProcessCounters = {
   /** When the process has started and when it has begun to count, as far as it tells. That sets it apart from other processes. */
   readonly origin: readonly string[];
   /** Its answers, without those of `probes`. */
@@ -125,16 +125,16 @@ export type Counters = {
 };
 
 /** Answers by their operation, such as `GET /items/{id}`. That is only `GET` if the counter has no paths. */
-export type ServedCalls = ReadonlyMap<string, Answers>;
+export type ServedCalls = ReadonlyMap<string, AnswerCounts>;
 
-export type Answers = {
+export type AnswerCounts = {
   /** The number of answers with each status. */
-  readonly statuses: Counts;
+  readonly statuses: CountsByLabel;
   /** For some numbers of milliseconds, how many answers took at most that long. */
-  readonly buckets: Counts;
+  readonly buckets: CountsByLabel;
 };
 
-export type Counts = Readonly<Record<string, number>>;
+export type CountsByLabel = Readonly<Record<string, number>>;
 
 export type SocketUse = {
   /** The client's port, which tells the connections apart. */
@@ -151,11 +151,11 @@ export type PortUsage = {
   /** Whether the system tells of its sockets, as only Linux does. */
   readonly isKnown: boolean;
   readonly isListening: boolean;
-  readonly connections: readonly Connection[];
+  readonly connections: readonly PortConnection[];
 };
 
 /** A connection at a program's port, as the kernel sees it. */
-export type Connection = {
+export type PortConnection = {
   /** Whether the program has spoken last, and the client has received all of that. */
   readonly isAnswered: boolean;
   /** The time since the program last sent anything. It is absent if the system tells no more than that the connection exists. */
@@ -182,7 +182,7 @@ export type ListingState = {
   readonly reason: string | undefined;
 };
 
-export type Drain = {
+export type DrainPolicy = {
   /** Callers get this long to acknowledge the drain. With 0, they are not asked. */
   readonly timeoutMs: number;
   /** The least time that the drain takes. By default the SDK decides. */
@@ -192,57 +192,40 @@ export type Drain = {
 };
 
 /** One instance's entry in the registry. */
-export interface Listing {
+export interface InstanceListing {
   /** Resolves when the registry has the state. Rejects with advice for the user if the registry refuses. */
   update(state: ListingState): Promise<void>;
   /** Marks the instance as `draining`, and resolves when its callers have turned to others. */
-  drain(how: Drain): Promise<void>;
+  drain(how: DrainPolicy): Promise<void>;
   /** Tells the proxies of other processes that the draining instance is about to be stopped under its clients. */
   announceCut(): Promise<void>;
   /** Deregisters the instance for good. */
   close(): Promise<void>;
   /** Reports the answers of a registered instance until it leaves. Returns `undefined` if the instance reports nothing. */
-  reportAnswers?(source: AnswerSource): AnswerReports | undefined;
+  reportAnswers?(source: AnswerSource): AnswerReporter | undefined;
 }
 
-/** The trial of a configuration in an instance's service. */
-export type OwnTrial = {
-  /** The `trial` of the rows that are counted from now on. */
-  readonly since: number;
-  /** Whether the registry names this instance for the trial. It may not have the value yet. */
-  readonly isOnTrial: boolean;
-};
-
-export type AnswerRow = Omit<ReportRow, 'service'>;
-
-export interface AnswerSource {
-  /** Gets `undefined` when the trial or the connection has ended. */
-  setTrial(trial: OwnTrial | undefined): void;
-  /** Returns each row once. */
-  take(): readonly AnswerRow[];
-}
-
-export interface AnswerReports {
+export interface AnswerReporter {
   /** Takes the source's rows, and sends them. */
   flush(): void;
 }
 
 /** One service calls another. Both are given by their names. */
-export type Call = { readonly from?: string | undefined; readonly to: string };
+export type ServiceEdge = { readonly from?: string | undefined; readonly to: string };
 
 export type RolloutProgress = Pick<Rollout, 'version' | 'state' | 'share' | 'reason' | 'changedAt'>;
 
 /** Each service may have a registry and a login of its own, so most methods take the service. */
-export interface Registry {
+export interface SupervisorRegistry {
   /** Logs in, and opens the ports through which the service calls others. It must precede any other use of `spec`. Rejects with advice for the user, and the service's listings then do nothing. */
   prepare(spec: ServiceSpec): Promise<void>;
   /** Tells whether any member accepts a connection now. */
   isReachable(spec: ServiceSpec): Promise<boolean>;
   /** Tells within a few seconds whether the registry could list a new instance now. It cannot while it is away, has no leader, or is full. */
   takesInstances(spec: ServiceSpec): Promise<boolean>;
-  createListing(spec: ServiceSpec, id: string): Listing;
+  createListing(spec: ServiceSpec, id: string): InstanceListing;
   /** Lists who calls whom, including calls that the file does not declare. */
-  listCalls(): Promise<readonly Call[]>;
+  listCalls(): Promise<readonly ServiceEdge[]>;
   /** Ends the idle and the endless connections from the supervisor's own proxy to a service, which works without a registry too. */
   disconnect(spec: ServiceSpec): void;
   /** Tells whether a call through the supervisor's own proxy still waits for a draining instance. The kernel cannot tell that during a pause. */
@@ -254,7 +237,7 @@ export interface Registry {
   /** Ends the running rollout of the spec's version, if the service's login may. */
   rollBack(spec: ServiceSpec, reason: string): Promise<void>;
   /** Follows an entry of `configs` through outages, until the subscription is closed. */
-  followConfig(spec: ServiceSpec, entry: ConfigSpec, following: Following): ConfigSubscription;
+  followConfig(spec: ServiceSpec, entry: ConfigSpec, following: FollowOptions): ConfigSubscription;
   /** Asks for the right to interrupt an instance of the service, which one host has at a time. */
   takeTurn(spec: ServiceSpec): Turn;
 }
@@ -267,15 +250,15 @@ export type ReaderName = {
 };
 
 /** The registry says what it wants now, and says it again after each new connection. */
-export type Following = {
+export type FollowOptions = {
   /** Without a reader, only promoted values come. */
   readonly reader: ReaderName | undefined;
   /** The cached value. If the registry has lost it, as after a restore, it comes as the value to take. */
-  readonly saved: ConfigValue | undefined;
+  readonly saved: EntryValue | undefined;
   /** The value is to be checked. */
-  onOffer(value: ConfigValue): void;
+  onOffer(value: EntryValue): void;
   /** The value is to be used, and any offer is withdrawn. */
-  onTake(value: ConfigValue): void;
+  onTake(value: EntryValue): void;
   /** The registry no longer watches the value on trial. The promoted value follows, also if the registry is away. */
   onLapse(): void;
   /** The values so far are deleted, refused or those of another cluster. A program may go on with one, but none may start with it. */
@@ -294,7 +277,7 @@ export type ConfigAnswer = {
 
 export interface ConfigSubscription {
   /** Answers for a value that `onOffer` or `onTake` has got. */
-  answer(value: ConfigValue, answer: ConfigAnswer): void;
+  answer(value: EntryValue, answer: ConfigAnswer): void;
   /** Names the instance that has the reader's value from now on. */
   nameInstance(id: string): void;
   /** Leaves in order, so that no rollout waits for the reader. */
@@ -318,7 +301,7 @@ export interface Turn {
 }
 
 /** The merged value of one entry of `configs`. It is plain data, and the host may add members of its own. */
-export type ConfigValue = {
+export type EntryValue = {
   /** The value as JSON. It is absent if no layer exists. */
   readonly text: string | undefined;
   /** Names the layers and their versions, alike on all hosts, such as `shared v2 + orders@prod v7`. */
@@ -332,17 +315,17 @@ export type ConfigValue = {
 };
 
 /** One value for each entry of a spec's `configs`, in their order. */
-export type ConfigValues = readonly ConfigValue[];
+export type ConfigValues = readonly EntryValue[];
 
 /** What the cache has for one entry of `configs`. */
-export type SavedValue = ConfigValue & {
+export type SavedEntry = EntryValue & {
   /** The last start after which the program has served. */
   readonly lastStart?: {
     readonly kind: ServiceKind;
     /** The time until the program was ready. */
     readonly tookMs: number;
     /** The value of that start, if a reload has brought another since. */
-    readonly value?: ConfigValue;
+    readonly value?: EntryValue;
   };
 };
 
@@ -353,12 +336,12 @@ export interface ConfigFolder {
   /** Lists the targets that have been read since they were written. It lists none where the system does not tell. */
   listRead(): readonly string[];
   /** Runs a `reload` command, with the instance's variables. */
-  run(command: CommandLine): Command;
+  run(command: CommandLine): RunningCommand;
   remove(): void;
 }
 
 /** A short command that runs beside a program. */
-export interface Command {
+export interface RunningCommand {
   /** Resolves with `undefined` at a success. Nothing of the command is left by then. */
   readonly fault: Promise<Fault | undefined>;
   /** Kills the command, and removes its files, before it returns. */
@@ -373,14 +356,14 @@ export type Fault = {
 };
 
 /** The configurations on this machine. */
-export interface Configs {
+export interface LocalConfigs {
   /**
    * Turns the values into files and variables in a folder of their own, and runs the `check` of each entry that has one.
    * A value without a text is left out.
    */
-  check(spec: ServiceSpec, values: ConfigValues): Command;
+  check(spec: ServiceSpec, values: ConfigValues): RunningCommand;
   /** Returns what `save` has last got for the same service, registry, namespace, lane and source, also in an earlier process. */
-  readSaved(spec: ServiceSpec, entry: ConfigSpec): SavedValue | undefined;
+  readSaved(spec: ServiceSpec, entry: ConfigSpec): SavedEntry | undefined;
   /** Keeps a promoted value that works. A value without a text ends what was kept. It never throws. */
-  save(spec: ServiceSpec, entry: ConfigSpec, value: SavedValue): void;
+  save(spec: ServiceSpec, entry: ConfigSpec, value: SavedEntry): void;
 }

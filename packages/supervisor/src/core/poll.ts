@@ -1,7 +1,7 @@
 import type { MainLoop, Task } from './main-loop.ts';
 
 /** Repeats a question for as long as a state machine keeps reading the answers. At most one question is in flight. */
-export class Poll<T> {
+export class Poller<T> {
   readonly #loop: MainLoop;
   readonly #ask: () => Promise<T>;
   #question: Task<T> | undefined;

@@ -1,9 +1,8 @@
+import type { Environment } from '@muster/base';
 import type { InstancePut } from '@muster/contract';
 
 /** The name of a signal, such as `SIGTERM`. */
 export type Signal = `SIG${string}`;
-
-export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** A text is run by the shell, and a list of words is run directly. */
 export type CommandLine = string | readonly string[];

@@ -11,7 +11,7 @@ type States<Name extends string> = Record<
   }
 >;
 
-export class StateMachine<Name extends string> {
+export class FiniteStateMachine<Name extends string> {
   readonly #loop: MainLoop;
   readonly #states: States<Name>;
   #state: Name;

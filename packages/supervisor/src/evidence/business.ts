@@ -1,6 +1,6 @@
 import { DEADLINES } from '../core/deadlines.ts';
 import type { SocketUse } from '../core/host.ts';
-import type { OwnRequests, Span } from './own-requests.ts';
+import type { OwnRequests, TimeSpan } from './own-requests.ts';
 
 /** A socket does not show its paths. But this many requests within `businessMs` are more than a load balancer's checks and Prometheus make. */
 const BUSY_REQUESTS = 3;
@@ -39,7 +39,7 @@ export class Business {
   }
 
   /** `look` is the time in which the sockets were read. */
-  note(sockets: readonly SocketUse[], look: Span): void {
+  note(sockets: readonly SocketUse[], look: TimeSpan): void {
     const timesMs = sockets.flatMap((socket) => this.#listNewRequests(socket, look));
     const recentMs = [...this.#requestsAtMs, ...timesMs].filter((atMs) => this.#isRecent(atMs, look));
     this.#requestsAtMs = recentMs.sort((a, b) => b - a).slice(0, BUSY_REQUESTS);
@@ -56,12 +56,12 @@ export class Business {
     return known?.requests === requests && requests > 0 && !known.isAnswered && !isAnswered;
   }
 
-  #isRecent(atMs: number, look: Span): boolean {
+  #isRecent(atMs: number, look: TimeSpan): boolean {
     return atMs >= this.#startedAtMs && atMs > look.fromMs - DEADLINES.evidence.businessMs;
   }
 
   /** Only the last use of a socket has a time. So one that is new counts once, and a known one for what it has got since the last look. */
-  #listNewRequests({ clientPort, requests, quietMs }: SocketUse, look: Span): number[] {
+  #listNewRequests({ clientPort, requests, quietMs }: SocketUse, look: TimeSpan): number[] {
     const known = this.#known.get(clientPort)?.requests;
     const count = known === undefined ? Math.min(1, requests) : Math.min(BUSY_REQUESTS, requests - known);
     const fromMs = quietMs === undefined ? this.lookedAtMs : look.fromMs - quietMs - TICK_MS;

@@ -1,5 +1,5 @@
 import { DEADLINES } from '../core/deadlines.ts';
-import type { Probe } from '../core/host.ts';
+import type { InstanceProbe } from '../core/host.ts';
 
 /** Enough for the longest pause between two scrapes, at ten checks a second. */
 const REQUESTS_MAX = 256;
@@ -19,7 +19,7 @@ type Request = {
 };
 
 /** A time that is known only to lie between two others, or a stretch of time. */
-export type Span = { readonly fromMs: number; readonly toMs: number };
+export type TimeSpan = { readonly fromMs: number; readonly toMs: number };
 
 /** Remembers when the supervisor has called a program, so that none of that is taken for business. */
 export class OwnRequests {
@@ -31,7 +31,7 @@ export class OwnRequests {
   }
 
   /** Returns a probe whose requests are remembered. */
-  watch(probe: Probe): Probe {
+  watch(probe: InstanceProbe): InstanceProbe {
     return {
       locate: () => this.track('locate', probe.locate()),
       requestAnswer: () => this.track('question', probe.requestAnswer()),
@@ -49,18 +49,18 @@ export class OwnRequests {
   }
 
   /** Counts the requests that the program may have counted within a span. */
-  count(kind: Kind, span: Span): number {
+  count(kind: Kind, span: TimeSpan): number {
     return this.#requests.filter((request) => request.kind === kind && overlaps(request, span)).length;
   }
 
   /** Tells whether a connection that was used within a span may be the supervisor's. Ask once for each connection. */
-  claim(span: Span): boolean {
+  claim(span: TimeSpan): boolean {
     const owner = this.#requests.find((request) => request.connections > 0 && overlaps(request, span));
     if (owner) owner.connections--;
     return owner !== undefined;
   }
 }
 
-function overlaps({ beganAtMs, endedAtMs }: Request, { fromMs, toMs }: Span): boolean {
+function overlaps({ beganAtMs, endedAtMs }: Request, { fromMs, toMs }: TimeSpan): boolean {
   return beganAtMs <= toMs && endedAtMs + DEADLINES.evidence.afterAnswerMs >= fromMs;
 }

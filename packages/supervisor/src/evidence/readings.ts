@@ -1,11 +1,11 @@
-import type { Counters, ServedCalls } from '../core/host.ts';
+import type { ProcessCounters, ServedCalls } from '../core/host.ts';
 import { countCalls, hasNegativeCount, subtractServed } from './served-calls.ts';
 
 /** A server with more workers than this is read less often. */
 const PROCESSES_MAX = 32;
 
 /** The counters of one scrape, with whatever the caller must know about its moment. */
-export type Reading<Moment> = { readonly counters: Counters; readonly moment: Moment };
+type CounterReading<Moment> = { readonly counters: ProcessCounters; readonly moment: Moment };
 
 /** What a process has answered since the reading `from`, or else since its start. */
 export type Growth<Moment> = { readonly from: Moment | undefined; readonly served: ServedCalls };
@@ -16,12 +16,12 @@ export type Growth<Moment> = { readonly from: Moment | undefined; readonly serve
  */
 export class Readings<Moment> {
   /** The last reading of each process, the newest first. */
-  #readings: readonly Reading<Moment>[] = [];
+  #readings: readonly CounterReading<Moment>[] = [];
   /** Whether the counter may include scrapes. One that has stood still from one scrape to the next does not. */
   #countsScrapes = true;
 
   /** `countChecks` tells how many health checks the supervisor has requested since a moment. */
-  add(reading: Reading<Moment>, countChecks: (from: Moment) => number): Growth<Moment> {
+  add(reading: CounterReading<Moment>, countChecks: (from: Moment) => number): Growth<Moment> {
     const { counters } = reading;
     const earlier = this.#findContinued(counters);
     const others = this.#readings.filter((other) => other !== earlier);
@@ -38,13 +38,13 @@ export class Readings<Moment> {
   }
 
   /** Returns the nearest of the readings that fit. */
-  #findContinued(counters: Counters): Reading<Moment> | undefined {
+  #findContinued(counters: ProcessCounters): CounterReading<Moment> | undefined {
     const continued = this.#readings.filter((reading) => continues(counters, reading.counters));
     return continued.sort((a, b) => countCalls(b.counters.served) - countCalls(a.counters.served))[0];
   }
 }
 
-function continues(counters: Counters, earlier: Counters): boolean {
+function continues(counters: ProcessCounters, earlier: ProcessCounters): boolean {
   const isSameProcess = earlier.origin.every((time, index) => time === counters.origin[index]);
   if (!isSameProcess || counters.probes < earlier.probes) return false;
   return !hasNegativeCount(subtractServed(counters.served, earlier.served));

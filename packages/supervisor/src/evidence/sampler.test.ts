@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@muster/base/testing';
+import type { AnswerRow } from '@muster/contract';
 import { findLatencyBin } from '@muster/contract';
-import type { AnswerRow, Counters, Scrape, SocketUse } from '../core/host.ts';
+import type { ProcessCounters, Scrape, SocketUse } from '../core/host.ts';
 import { MainLoop } from '../core/main-loop.ts';
 import type { ServiceSpec } from '../core/service-spec.ts';
 import { OwnRequests } from './own-requests.ts';
-import { Sampler } from './sampler.ts';
+import { MetricsSampler } from './sampler.ts';
 import { toRows } from './served-calls.ts';
 
 const STEP_MS = 50;
@@ -31,7 +32,7 @@ class Worker {
     return this;
   }
 
-  read(): Counters {
+  read(): ProcessCounters {
     const served = new Map([...this.#counts].map(([name, statuses]) => [name, { statuses, buckets: {} }]));
     return { origin: this.#origin, served, probes: 0, scrapes: 0 };
   }
@@ -43,14 +44,14 @@ class Scene {
   readonly loop = new MainLoop(this.clock);
   readonly own = new OwnRequests(this.loop);
   readonly rows: AnswerRow[] = [];
-  readonly sampler: Sampler;
+  readonly sampler: MetricsSampler;
   values = toValues('old');
   scrapes = 0;
   /** The time of the last use of each connection, and its requests. */
   readonly #sockets = new Map<number, { atMs: number; requests: number; isAnswered: boolean }>();
 
   /** Without `read`, the program has no page of metrics. */
-  constructor(read?: (scrapes: number) => Counters | undefined) {
+  constructor(read?: (scrapes: number) => ProcessCounters | undefined) {
     const scrape = async (): Promise<Scrape> => {
       this.request();
       return { counters: read?.(this.scrapes++), lacksMetrics: !read };
@@ -61,7 +62,7 @@ class Scene {
         ...use,
         quietMs: this.loop.nowMs - atMs,
       }));
-    this.sampler = new Sampler(this.loop, SPEC, { scrape, listSockets }, this.own);
+    this.sampler = new MetricsSampler(this.loop, SPEC, { scrape, listSockets }, this.own);
     this.sampler.open({ flush: () => this.rows.push(...this.sampler.take()) });
     this.loop.add({ advance: () => Boolean(this.sampler.watch(this.values)) });
   }
@@ -199,7 +200,7 @@ test('a counter without paths loses the scrapes and checks that it has, and no o
   const count = async (hasProbes: boolean): Promise<object> => {
     const worker = new Worker().answer(404, 1, 'GET');
     const probe = () => hasProbes && worker.answer(200, 1, 'GET');
-    const scene = new Scene(() => [worker.read(), probe()][0] as Counters);
+    const scene = new Scene(() => [worker.read(), probe()][0] as ProcessCounters);
     scene.sampler.side = 'trial';
     scene.sampler.setTrial(TRIAL);
     await scene.pass(3000, () => scene.own.track('check', Promise.resolve(probe())), 300);

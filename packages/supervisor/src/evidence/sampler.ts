@@ -1,21 +1,19 @@
+import type { AnswerRow, AnswerSource, OwnTrial } from '@muster/contract';
 import { DEADLINES } from '../core/deadlines.ts';
 import type {
-  AnswerReports,
-  AnswerRow,
-  AnswerSource,
+  AnswerReporter,
   ConfigValues,
-  Counters,
-  Observer,
-  OwnTrial,
+  ProcessCounters,
   Scrape,
   ServedCalls,
   SocketUse,
+  UsageObserver,
 } from '../core/host.ts';
 import type { MainLoop } from '../core/main-loop.ts';
-import { Poll } from '../core/poll.ts';
+import { Poller } from '../core/poll.ts';
 import type { ServiceSpec } from '../core/service-spec.ts';
 import { Business } from './business.ts';
-import type { OwnRequests, Span } from './own-requests.ts';
+import type { OwnRequests, TimeSpan } from './own-requests.ts';
 import { Past } from './past.ts';
 import { type Growth, Readings } from './readings.ts';
 import { addServed, NOTHING_SERVED, toRows } from './served-calls.ts';
@@ -24,14 +22,14 @@ import { addServed, NOTHING_SERVED, toRows } from './served-calls.ts';
 const ROWS_MAX = 2000;
 
 /** A program is on `neither` side while it still has a value whose trial has ended badly, or has just been told to reload. */
-export type Side = 'trial' | 'control' | 'neither';
+export type TrialSide = 'trial' | 'control' | 'neither';
 
 /** How an instance stood when a scrape began. */
 type Moment = {
   readonly atMs: number;
   /** The texts of its values. */
   readonly values: string;
-  readonly side: Side;
+  readonly side: TrialSide;
   /** Whether its service had a trial. */
   readonly hasTrial: boolean;
 };
@@ -41,20 +39,20 @@ export const needsSampler = ({ kind, scheme, trial }: ServiceSpec): boolean =>
   kind === 'server' && trial === 'calls' && /^(https?|h2c)$/.test(scheme);
 
 /** Reports the answers of one serving program to the trials of its service, or finds out that it is busy and counts none. */
-export class Sampler implements AnswerSource {
+export class MetricsSampler implements AnswerSource {
   /** The replica's reader sets this. Without it, the registry's word counts, as for a program that reads its values with the SDK. */
-  side: Side | undefined;
+  side: TrialSide | undefined;
   past = new Past();
 
   readonly #loop: MainLoop;
   readonly #spec: ServiceSpec;
-  readonly #observer: Observer;
+  readonly #observer: UsageObserver;
   readonly #own: OwnRequests;
   readonly #startedAtMs: number;
   readonly #readings = new Readings<Moment>();
-  readonly #scrapes: Poll<Scrape & { readonly moment: Moment }>;
-  readonly #looks: Poll<{ readonly sockets: readonly SocketUse[]; readonly look: Span }>;
-  #reports: AnswerReports | undefined;
+  readonly #scrapes: Poller<Scrape & { readonly moment: Moment }>;
+  readonly #looks: Poller<{ readonly sockets: readonly SocketUse[]; readonly look: TimeSpan }>;
+  #reports: AnswerReporter | undefined;
   #trial: OwnTrial | undefined;
   /** The change that has asked the replica's reader whether the answers are counted. */
   #askedBy: string | undefined;
@@ -69,14 +67,14 @@ export class Sampler implements AnswerSource {
   /** The `since` of the last trial that was told that the answers are not counted. */
   #toldSince: number | undefined;
 
-  constructor(loop: MainLoop, spec: ServiceSpec, observer: Observer, own: OwnRequests) {
+  constructor(loop: MainLoop, spec: ServiceSpec, observer: UsageObserver, own: OwnRequests) {
     this.#loop = loop;
     this.#spec = spec;
     this.#observer = observer;
     this.#own = own;
     this.#startedAtMs = loop.nowMs;
-    this.#scrapes = new Poll(loop, () => this.#startScrape());
-    this.#looks = new Poll(loop, () => this.#startLook());
+    this.#scrapes = new Poller(loop, () => this.#startScrape());
+    this.#looks = new Poller(loop, () => this.#startLook());
   }
 
   /** Whether the program is busy, and a scrape since then has found no counter that shows it. */
@@ -96,7 +94,7 @@ export class Sampler implements AnswerSource {
   }
 
   /** Begins to watch. An instance whose answers cannot be reported, as in a lane, is left alone. */
-  open(reports: AnswerReports | undefined): void {
+  open(reports: AnswerReporter | undefined): void {
     this.#reports = reports;
   }
 
@@ -200,7 +198,7 @@ export class Sampler implements AnswerSource {
     this.#loop.wake();
   }
 
-  async #startLook(): Promise<{ readonly sockets: readonly SocketUse[]; readonly look: Span }> {
+  async #startLook(): Promise<{ readonly sockets: readonly SocketUse[]; readonly look: TimeSpan }> {
     const fromMs = this.#loop.nowMs;
     const sockets = await this.#observer.listSockets();
     return { sockets, look: { fromMs, toMs: this.#loop.nowMs } };
@@ -221,7 +219,7 @@ export class Sampler implements AnswerSource {
     return { atMs, values: texts, side: atMs < settledAtMs ? 'neither' : side, hasTrial };
   }
 
-  #record(counters: Counters, moment: Moment): void {
+  #record(counters: ProcessCounters, moment: Moment): void {
     const { health, fields } = this.#spec;
     const sendsRequests = health.test !== undefined || fields.check?.http !== undefined;
     const countChecks = (from: Moment): number => (sendsRequests ? this.#countOwn('check', from) : 0);

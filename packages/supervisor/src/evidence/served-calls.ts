@@ -1,24 +1,27 @@
 /** Pure sums and differences of counted answers, and the rows that report them. */
+
+import type { AnswerRow } from '@muster/contract';
 import { classifyStatus, findLatencyBin, isError } from '@muster/contract';
-import type { AnswerRow, Answers, Counts, ServedCalls } from '../core/host.ts';
+import type { AnswerCounts, CountsByLabel, ServedCalls } from '../core/host.ts';
 
 /** The busiest operations get a row each, and the others share one. */
 const OPERATIONS_MAX = 100;
 /** The totals of an old process are scaled down to this many calls, because a report refuses very large numbers. */
 const CALLS_MAX = 10_000_000;
 
-const NO_ANSWERS: Answers = { statuses: {}, buckets: {} };
+const NO_ANSWERS: AnswerCounts = { statuses: {}, buckets: {} };
 export const NOTHING_SERVED: ServedCalls = new Map();
 
-const sum = (counts: Counts): number => Object.values(counts).reduce((total, count) => total + count, 0);
+const sum = (counts: CountsByLabel): number =>
+  Object.values(counts).reduce((total, count) => total + count, 0);
 
-function addCounts(counts: Counts, others: Counts, sign: number): Counts {
+function addCounts(counts: CountsByLabel, others: CountsByLabel, sign: number): CountsByLabel {
   const result = { ...counts };
   for (const [key, count] of Object.entries(others)) result[key] = (result[key] ?? 0) + sign * count;
   return result;
 }
 
-function addAnswers(answers: Answers, others: Answers, sign = 1): Answers {
+function addAnswers(answers: AnswerCounts, others: AnswerCounts, sign = 1): AnswerCounts {
   return {
     statuses: addCounts(answers.statuses, others.statuses, sign),
     buckets: addCounts(answers.buckets, others.buckets, sign),
@@ -80,7 +83,7 @@ function scale<Key>(counts: readonly [Key, number][], share: number): [Key, numb
  * A bucket says only between which bounds a call has lasted. A call on trial gets the lower bound and any other the upper,
  * so that 99 ms against 101 ms does not look like 100 ms against 500 ms.
  */
-function toLatency(buckets: Counts, calls: number, isOnTrial: boolean): number[] {
+function toLatency(buckets: CountsByLabel, calls: number, isOnTrial: boolean): number[] {
   const boundsMs = Object.keys(buckets).sort((a, b) => Number(a) - Number(b));
   const bins: Record<string, number> = {};
   for (const [index, upperMs] of boundsMs.entries()) {

@@ -1,11 +1,11 @@
 import type { InstanceHealth } from '@muster/contract';
 import { DEADLINES } from '../core/deadlines.ts';
-import type { CheckResult, ListingState, Location, Probe, Say } from '../core/host.ts';
+import type { CheckResult, InstanceProbe, ListingState, Location, Say } from '../core/host.ts';
 import type { MainLoop } from '../core/main-loop.ts';
 import { Notices } from '../core/notices.ts';
-import { Poll } from '../core/poll.ts';
+import { Poller } from '../core/poll.ts';
 import { type ServiceSpec, spellField, takesCalls } from '../core/service-spec.ts';
-import { StateMachine } from '../core/state-machine.ts';
+import { FiniteStateMachine } from '../core/state-machine.ts';
 import type { StartTime } from './start-time.ts';
 
 type MonitorState =
@@ -34,12 +34,12 @@ export class HealthMonitor {
 
   readonly #loop: MainLoop;
   readonly #spec: ServiceSpec;
-  readonly #probe: Probe;
+  readonly #probe: InstanceProbe;
   readonly #notices: Notices;
-  readonly #machine: StateMachine<MonitorState>;
-  readonly #locations: Poll<Location>;
-  readonly #answers: Poll<CheckResult>;
-  readonly #checks: Poll<CheckResult>;
+  readonly #machine: FiniteStateMachine<MonitorState>;
+  readonly #locations: Poller<Location>;
+  readonly #answers: Poller<CheckResult>;
+  readonly #checks: Poller<CheckResult>;
   readonly #startTime: StartTime;
   readonly #startedAtMs: number;
   /** Whether the start has ever waited for the registry, so that its length says nothing of the program. */
@@ -55,7 +55,7 @@ export class HealthMonitor {
   constructor(
     loop: MainLoop,
     spec: ServiceSpec,
-    probe: Probe,
+    probe: InstanceProbe,
     say: Say,
     { startTime, replacesWorking }: Predecessors,
   ) {
@@ -64,12 +64,12 @@ export class HealthMonitor {
     this.#spec = spec;
     this.#probe = probe;
     this.#notices = new Notices(say);
-    this.#locations = new Poll(loop, () => probe.locate());
-    this.#answers = new Poll(loop, () => probe.requestAnswer());
-    this.#checks = new Poll(loop, () => probe.check());
+    this.#locations = new Poller(loop, () => probe.locate());
+    this.#answers = new Poller(loop, () => probe.requestAnswer());
+    this.#checks = new Poller(loop, () => probe.check());
     this.#startedAtMs = loop.nowMs;
     const proven = replacesWorking ? 'comparing' : 'watching';
-    this.#machine = new StateMachine<MonitorState>(loop, takesCalls(spec) ? 'locating' : 'proving', {
+    this.#machine = new FiniteStateMachine<MonitorState>(loop, takesCalls(spec) ? 'locating' : 'proving', {
       locating: { next: () => (this.#locate() ? 'proving' : undefined) },
       proving: { next: () => (this.#proveReadiness() ? proven : undefined) },
       comparing: { next: () => (this.#answersWell() ? 'watching' : undefined) },

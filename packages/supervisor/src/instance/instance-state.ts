@@ -2,14 +2,14 @@ import type { ConfigValues } from '../core/host.ts';
 import type { StartTime } from './start-time.ts';
 
 /** The values of its `configs` that a program has. */
-export type Delivery = {
+export type DeliveredValues = {
   readonly values: ConfigValues;
   /** Whether the values are on trial, or have yet to show that they work. A crash is then put down to them. */
   readonly isOnProbation: boolean;
 };
 
 /** An instance's place in its service. */
-export type Place = {
+export type ReplicaPlace = {
   /** The name of the instance in the output. */
   readonly label: string;
   readonly startTime: StartTime;

@@ -5,23 +5,23 @@ import {
   type ConfigFolder,
   type ConfigValues,
   describeEnding,
-  type Ending,
+  type ExitStatus,
   type GroupState,
   type Host,
+  type InstanceProbe,
   type PortUsage,
-  type Probe,
   type Program,
 } from '../core/host.ts';
 import type { MainLoop, Task } from '../core/main-loop.ts';
 import { Notices } from '../core/notices.ts';
-import { Poll } from '../core/poll.ts';
+import { Poller } from '../core/poll.ts';
 import { type ServiceSpec, type Signal, spellField, takesCalls } from '../core/service-spec.ts';
-import { StateMachine } from '../core/state-machine.ts';
+import { FiniteStateMachine } from '../core/state-machine.ts';
 import { OwnRequests } from '../evidence/own-requests.ts';
-import { needsSampler, Sampler } from '../evidence/sampler.ts';
+import { MetricsSampler, needsSampler } from '../evidence/sampler.ts';
 import { HealthMonitor } from './health-monitor.ts';
-import type { Delivery, InstanceState, Place } from './instance-state.ts';
-import { Registration } from './registration.ts';
+import type { DeliveredValues, InstanceState, ReplicaPlace } from './instance-state.ts';
+import { Registrar } from './registration.ts';
 import type { StartTime } from './start-time.ts';
 import {
   chooseGraceMs,
@@ -40,7 +40,7 @@ import {
 } from './stop.ts';
 
 /** One run of a program as an instance of a service, from its first listing until nothing of it is left. */
-export class Instance {
+export class SupervisedInstance {
   readonly spec: ServiceSpec;
   readonly id: string;
   /** All instances of the service share it. */
@@ -48,7 +48,7 @@ export class Instance {
   /** The program, once it has been started. */
   program: Program | undefined;
   /** What the program was started with, or was last reloaded with. */
-  delivery: Delivery = { values: [], isOnProbation: false };
+  delivery: DeliveredValues = { values: [], isOnProbation: false };
   /** What the program was started with. */
   launchValues: ConfigValues = [];
   /** The last values that the program could not be changed to. */
@@ -58,7 +58,7 @@ export class Instance {
   /** The program's files, from its start until its last process has ended. */
   folder: ConfigFolder | undefined;
   /** Gives trials the evidence of the program's answers, if it speaks HTTP and has been started. */
-  sampler: Sampler | undefined;
+  sampler: MetricsSampler | undefined;
   /** Whether the program has ever been ready. */
   hasServed = false;
   /** Whether it has then stayed ready for a moment. */
@@ -74,16 +74,16 @@ export class Instance {
   readonly #host: Host;
   readonly #label: string;
   readonly #notices: Notices;
-  readonly #registration: Registration;
-  readonly #machine: StateMachine<InstanceState>;
-  readonly #usage: Poll<PortUsage>;
+  readonly #registration: Registrar;
+  readonly #machine: FiniteStateMachine<InstanceState>;
+  readonly #usage: Poller<PortUsage>;
   /** The port that the service or the predecessor prescribes. */
   readonly #givenPort: number | undefined;
   #port: Task<number> | undefined;
-  #probe: Probe | undefined;
+  #probe: InstanceProbe | undefined;
   #monitor: HealthMonitor | undefined;
-  #exit: Task<Ending> | undefined;
-  #group: Poll<GroupState> | undefined;
+  #exit: Task<ExitStatus> | undefined;
+  #group: Poller<GroupState> | undefined;
   #stop: Stop | undefined;
   #wasStoppedAlive = false;
   #replacesWorking = false;
@@ -101,8 +101,8 @@ export class Instance {
     loop: MainLoop,
     host: Host,
     spec: ServiceSpec,
-    { label, startTime }: Place,
-    predecessor?: Instance,
+    { label, startTime }: ReplicaPlace,
+    predecessor?: SupervisedInstance,
   ) {
     const former = predecessor && predecessor.#registration.handover === 'leaving' ? predecessor : undefined;
     this.spec = spec;
@@ -113,10 +113,10 @@ export class Instance {
     this.#host = host;
     this.#label = label;
     this.#notices = new Notices(host.say);
-    this.#registration = former ? former.#registration : new Registration(loop, host, spec, this.id);
+    this.#registration = former ? former.#registration : new Registrar(loop, host, spec, this.id);
     if (former) this.#registration.handover = 'starting';
-    this.#usage = new Poll(loop, () => host.ports.inspect(this.#findListeningPort()));
-    this.#machine = new StateMachine<InstanceState>(loop, 'pending', {
+    this.#usage = new Poller(loop, () => host.ports.inspect(this.#findListeningPort()));
+    this.#machine = new FiniteStateMachine<InstanceState>(loop, 'pending', {
       pending: { next: () => this.#awaitStart() },
       starting: { enter: () => this.#startProgram(), next: () => this.#awaitReadiness() },
       serving: { enter: () => this.#reportServing(), next: () => this.#serve() },
@@ -153,7 +153,7 @@ export class Instance {
   }
 
   /** How the program has ended. */
-  get ending(): Ending | undefined {
+  get ending(): ExitStatus | undefined {
     return this.#exit?.value;
   }
 
@@ -290,13 +290,13 @@ export class Instance {
     const own = new OwnRequests(this.#loop);
     const isSampled = observer !== undefined && needsSampler(this.spec);
     const probe = isSampled ? own.watch(started.probe) : started.probe;
-    if (isSampled) this.sampler = new Sampler(this.#loop, this.spec, observer, own);
+    if (isSampled) this.sampler = new MetricsSampler(this.#loop, this.spec, observer, own);
     this.folder = folder;
     this.program = program;
     this.#probe = probe;
     this.startedAtMs = this.#loop.nowMs;
     this.#exit = this.#loop.track(program.exited);
-    this.#group = new Poll(this.#loop, () => program.inspectGroup());
+    this.#group = new Poller(this.#loop, () => program.inspectGroup());
     const predecessors = { startTime: this.startTime, replacesWorking: this.#replacesWorking };
     this.#monitor = new HealthMonitor(this.#loop, this.spec, probe, this.#host.say, predecessors);
   }

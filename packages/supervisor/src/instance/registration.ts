@@ -1,11 +1,12 @@
+import type { AnswerSource } from '@muster/contract';
 import { DEADLINES } from '../core/deadlines.ts';
-import type { AnswerReports, AnswerSource, Host, Listing, ListingState } from '../core/host.ts';
+import type { AnswerReporter, Host, InstanceListing, ListingState } from '../core/host.ts';
 import type { MainLoop, Task } from '../core/main-loop.ts';
 import { type ServiceSpec, speaksHttp } from '../core/service-spec.ts';
 import type { Stop } from './stop.ts';
 
 /** Tells the registry of one instance, and says how far the registry has got. No step waits for a registry that refuses connections. */
-export class Registration {
+export class Registrar {
   /** Whether callers may have been sent to the instance. */
   hasOfferedCalls = false;
   /** The entry stays as it is while its instance is `leaving` it to a successor, and while that successor is `starting`. */
@@ -14,7 +15,7 @@ export class Registration {
   readonly #loop: MainLoop;
   readonly #host: Host;
   readonly #spec: ServiceSpec;
-  readonly #listing: Listing;
+  readonly #listing: InstanceListing;
   #state: ListingState | undefined;
   #sentAtMs = 0;
   #update: Task | undefined;
@@ -89,7 +90,7 @@ export class Registration {
     this.#checkReachability();
   }
 
-  reportAnswers(source: AnswerSource): AnswerReports | undefined {
+  reportAnswers(source: AnswerSource): AnswerReporter | undefined {
     return this.#listing.reportAnswers?.(source);
   }
 

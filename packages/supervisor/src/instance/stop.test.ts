@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Connection } from '../core/host.ts';
+import type { PortConnection } from '../core/host.ts';
 import type { ServiceSpec } from '../core/service-spec.ts';
 import { classifyDemand, findSignalTimeMs, type Stop } from './stop.ts';
 
@@ -8,7 +8,7 @@ const QUERY = { isAnswered: false, quietMs: 9_000 };
 const DOWNLOAD = { isAnswered: true, quietMs: 1_000 };
 const SILENT = { isAnswered: true, quietMs: 9_000 };
 
-function findWaitMs(scheme: string, stop: Stop, connection: Connection, isAwaited = false): number {
+function findWaitMs(scheme: string, stop: Stop, connection: PortConnection, isAwaited = false): number {
   const spec = { scheme } as ServiceSpec;
   const usage = { isKnown: true, isListening: true, connections: [connection] };
   const demand = classifyDemand(spec, usage, isAwaited);

@@ -1,6 +1,6 @@
 /** The pure decisions of a stop: how long the signal is held back, which signal it is, and when SIGKILL follows. */
 import { DEADLINES } from '../core/deadlines.ts';
-import type { Connection, PortUsage } from '../core/host.ts';
+import type { PortConnection, PortUsage } from '../core/host.ts';
 import { type ServiceSpec, type Signal, speaksHttp, spellField } from '../core/service-spec.ts';
 
 /** A request to stop an instance. */
@@ -73,7 +73,7 @@ export function classifyDemand(spec: ServiceSpec, usage: PortUsage, isAwaited: b
   return open.length > 0 ? 'silent' : 'none';
 }
 
-function isBusy({ isAnswered, quietMs }: Connection): boolean {
+function isBusy({ isAnswered, quietMs }: PortConnection): boolean {
   return !isAnswered || (quietMs !== undefined && quietMs < DEADLINES.stop.idleMs);
 }
 

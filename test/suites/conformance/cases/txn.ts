@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { EMPTY_BYTES, utf8 } from '@muster/base';
-import type { Compare, RequestOp, TxnRequest, TxnResult } from '@muster/kv';
+import type { Compare, EtcdTxnResult, RequestOp, TxnRequest } from '@muster/kv';
 import { area, type Conformance } from '../suite.ts';
 
 const { cases, add } = area('txn');
@@ -27,10 +27,14 @@ async function test(c: Conformance, compare: Compare): Promise<boolean> {
   return (await c.api.txn(txn([], [], [compare]))).succeeded;
 }
 
-function part<T extends TxnResult['responses'][number]['type']>(result: TxnResult, at: number, type: T) {
+function part<T extends EtcdTxnResult['responses'][number]['type']>(
+  result: EtcdTxnResult,
+  at: number,
+  type: T,
+) {
   const response = result.responses[at];
   assert.equal(response?.type, type);
-  return response as Extract<TxnResult['responses'][number], { type: T }>;
+  return response as Extract<EtcdTxnResult['responses'][number], { type: T }>;
 }
 
 add('an empty txn succeeds', async (c) => {

@@ -4,23 +4,23 @@ import type {
   Alarm,
   AlarmRequest,
   AlarmType,
-  CallOptions,
   CompactRequest,
   CoreApi,
   DeleteRangeRequest,
   DeleteRangeResult,
+  EtcdCallOptions,
+  EtcdPutResult,
+  EtcdTxnResult,
   HashKvResult,
   LeaseGrantRequest,
   LeaseGrantResult,
   LeaseTimeToLiveResult,
   MemberInfo,
   PutRequest,
-  PutResult,
   RangeRequest,
   RangeResult,
   StatusResult,
   TxnRequest,
-  TxnResult,
   WatchHandle,
   WatchRequest,
   WatchSink,
@@ -74,42 +74,48 @@ export class JsonApi implements CoreApi {
     return this.#agent.destroy();
   }
 
-  async range(request: RangeRequest, options?: CallOptions): Promise<WithHeader<RangeResult>> {
+  async range(request: RangeRequest, options?: EtcdCallOptions): Promise<WithHeader<RangeResult>> {
     return this.#call('kv/range', encodeFields(request), decodeRange, options);
   }
 
-  async put(request: PutRequest, options?: CallOptions): Promise<WithHeader<PutResult>> {
+  async put(request: PutRequest, options?: EtcdCallOptions): Promise<WithHeader<EtcdPutResult>> {
     return this.#call('kv/put', encodeFields(request), decodePut, options);
   }
 
   async deleteRange(
     request: DeleteRangeRequest,
-    options?: CallOptions,
+    options?: EtcdCallOptions,
   ): Promise<WithHeader<DeleteRangeResult>> {
     return this.#call('kv/deleterange', encodeFields(request), decodeDelete, options);
   }
 
-  async txn(request: TxnRequest, options?: CallOptions): Promise<WithHeader<TxnResult>> {
+  async txn(request: TxnRequest, options?: EtcdCallOptions): Promise<WithHeader<EtcdTxnResult>> {
     return this.#call('kv/txn', encodeTxn(request), decodeTxn, options);
   }
 
-  async compact(request: CompactRequest, options?: CallOptions): Promise<WithHeader<unknown>> {
+  async compact(request: CompactRequest, options?: EtcdCallOptions): Promise<WithHeader<unknown>> {
     return this.#call('kv/compaction', encodeFields(request), () => ({}), options);
   }
 
-  async leaseGrant(request: LeaseGrantRequest, options?: CallOptions): Promise<WithHeader<LeaseGrantResult>> {
+  async leaseGrant(
+    request: LeaseGrantRequest,
+    options?: EtcdCallOptions,
+  ): Promise<WithHeader<LeaseGrantResult>> {
     const body = { ID: String(request.id), TTL: String(request.ttlSeconds) };
     const decode = (json: Json) => ({ id: big(json.ID), ttlSeconds: number(json.TTL) });
     return this.#call('lease/grant', body, decode, options);
   }
 
-  async leaseRevoke(request: { readonly id: bigint }, options?: CallOptions): Promise<WithHeader<unknown>> {
+  async leaseRevoke(
+    request: { readonly id: bigint },
+    options?: EtcdCallOptions,
+  ): Promise<WithHeader<unknown>> {
     return this.#call('lease/revoke', { ID: String(request.id) }, () => ({}), options);
   }
 
   async leaseKeepAlive(
     request: { readonly id: bigint },
-    options?: CallOptions,
+    options?: EtcdCallOptions,
   ): Promise<WithHeader<{ readonly id: bigint; readonly ttlSeconds: number }>> {
     const decode = (json: Json) => ({ id: big(json.ID), ttlSeconds: number(json.TTL) });
     return this.#call('lease/keepalive', { ID: String(request.id) }, decode, options);
@@ -117,7 +123,7 @@ export class JsonApi implements CoreApi {
 
   async leaseTimeToLive(
     request: { readonly id: bigint; readonly keys?: boolean },
-    options?: CallOptions,
+    options?: EtcdCallOptions,
   ): Promise<WithHeader<LeaseTimeToLiveResult>> {
     const body = { ID: String(request.id), keys: request.keys };
     const decode = (json: Json) => ({
@@ -129,7 +135,7 @@ export class JsonApi implements CoreApi {
     return this.#call('lease/timetolive', body, decode, options);
   }
 
-  async leaseLeases(options?: CallOptions): Promise<WithHeader<{ readonly leases: readonly bigint[] }>> {
+  async leaseLeases(options?: EtcdCallOptions): Promise<WithHeader<{ readonly leases: readonly bigint[] }>> {
     const decode = (json: Json) => ({ leases: list(json.leases).map((lease) => big(lease.ID)) });
     return this.#call('lease/leases', {}, decode, options);
   }
@@ -142,7 +148,7 @@ export class JsonApi implements CoreApi {
 
   async memberList(
     request: { readonly linearizable?: boolean } = {},
-    options?: CallOptions,
+    options?: EtcdCallOptions,
   ): Promise<WithHeader<{ readonly members: readonly MemberInfo[] }>> {
     const decode = (json: Json) => ({
       members: list(json.members).map((member) => ({
@@ -156,7 +162,7 @@ export class JsonApi implements CoreApi {
     return this.#call('cluster/member/list', encodeFields(request), decode, options);
   }
 
-  async status(options?: CallOptions): Promise<WithHeader<StatusResult>> {
+  async status(options?: EtcdCallOptions): Promise<WithHeader<StatusResult>> {
     const decode = (json: Json) => ({
       version: text(json.version),
       dbSize: number(json.dbSize),
@@ -174,7 +180,7 @@ export class JsonApi implements CoreApi {
 
   async alarm(
     request: AlarmRequest,
-    options?: CallOptions,
+    options?: EtcdCallOptions,
   ): Promise<WithHeader<{ readonly alarms: readonly Alarm[] }>> {
     const body = {
       action: request.action.toUpperCase(),
@@ -190,13 +196,13 @@ export class JsonApi implements CoreApi {
     return this.#call('maintenance/alarm', body, decode, options);
   }
 
-  async hash(options?: CallOptions): Promise<WithHeader<{ readonly hash: number }>> {
+  async hash(options?: EtcdCallOptions): Promise<WithHeader<{ readonly hash: number }>> {
     return this.#call('maintenance/hash', {}, (json) => ({ hash: number(json.hash) }), options);
   }
 
   async hashKv(
     request: { readonly revision: number },
-    options?: CallOptions,
+    options?: EtcdCallOptions,
   ): Promise<WithHeader<HashKvResult>> {
     const decode = (json: Json) => ({
       hash: number(json.hash),
@@ -208,7 +214,7 @@ export class JsonApi implements CoreApi {
 
   async moveLeader(
     request: { readonly targetId: bigint },
-    options?: CallOptions,
+    options?: EtcdCallOptions,
   ): Promise<WithHeader<unknown>> {
     const body = { targetID: String(request.targetId) };
     return this.#call('maintenance/transfer-leadership', body, () => ({}), options);
@@ -218,7 +224,7 @@ export class JsonApi implements CoreApi {
     path: string,
     body: Json,
     decode: (json: Json) => T,
-    options: CallOptions = {},
+    options: EtcdCallOptions = {},
   ): Promise<WithHeader<T>> {
     const authorization = OPERATORS_CALLS.test(path) ? this.#rootToken : undefined;
     const response = await httpRequest(`${this.#url}/v3/${path}`, {

@@ -1,15 +1,15 @@
 import type {
   Compare,
   DeleteRangeResult,
+  EtcdPutResult,
+  EtcdTxnResult,
   Event,
   KeyValue,
-  PutResult,
   RangeResult,
   RequestOp,
   ResponseHeader,
   ResponseOp,
   TxnRequest,
-  TxnResult,
 } from '@muster/kv';
 
 /** A decoded JSON object, as etcd's gateway sends it: zero values are left out, 64-bit numbers are strings. */
@@ -64,7 +64,7 @@ export function decodeRange(value: Json): RangeResult {
   };
 }
 
-export function decodePut(value: Json): PutResult {
+export function decodePut(value: Json): EtcdPutResult {
   const revision = revisionOf(value);
   return value.prev_kv === undefined ? { revision } : { revision, prevKv: decodeKv(value.prev_kv) };
 }
@@ -77,7 +77,7 @@ export function decodeDelete(value: Json): DeleteRangeResult {
   };
 }
 
-export function decodeTxn(value: Json): TxnResult {
+export function decodeTxn(value: Json): EtcdTxnResult {
   return {
     revision: revisionOf(value),
     succeeded: flag(value.succeeded),

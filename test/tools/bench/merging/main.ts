@@ -5,7 +5,11 @@
  * It names each format in which ten times the size takes more than twelve times as long.
  */
 import { parseArgs } from 'node:util';
-import { deliver, type Layer, type Target } from '../../../../packages/configs/src/values/index.ts';
+import {
+  type DeliveryFormat,
+  deliver,
+  type LayerSource,
+} from '../../../../packages/configs/src/values/index.ts';
 import { toLayer } from '../../../../packages/configs/test/promise.ts';
 import { median } from '../median.ts';
 import { formatTable } from '../page.ts';
@@ -29,7 +33,7 @@ const WRITERS = {
   env: (group: string, fields: number[]) => fields.map((at) => `${group}_key${at}=value-${at}`),
 };
 
-const CASES: readonly (readonly [title: string, format: keyof typeof WRITERS, target?: Target])[] = [
+const CASES: readonly (readonly [title: string, format: keyof typeof WRITERS, target?: DeliveryFormat])[] = [
   ['YAML, as JSON', 'yaml'],
   ['YAML, as a file', 'yaml', 'yaml'],
   ['YAML, as variables', 'yaml', 'variables'],
@@ -39,7 +43,7 @@ const CASES: readonly (readonly [title: string, format: keyof typeof WRITERS, ta
 ];
 
 /** All groups have names of one length, so that ten times the fields are ten times the bytes. */
-function createStack(format: keyof typeof WRITERS, first: number, count: number): Promise<Layer[]> {
+function createStack(format: keyof typeof WRITERS, first: number, count: number): Promise<LayerSource[]> {
   const write = (fields: number[]) =>
     Array.from({ length: count }, (_, at) => WRITERS[format](`group${groups + first + at}`, fields))
       .flat()
@@ -53,7 +57,7 @@ function createStack(format: keyof typeof WRITERS, first: number, count: number)
 }
 
 /** Returns the mean time of a merge. */
-async function time(stacks: readonly Layer[][], target: Target | undefined): Promise<number> {
+async function time(stacks: readonly LayerSource[][], target: DeliveryFormat | undefined): Promise<number> {
   globalThis.gc?.();
   const start = process.threadCpuUsage();
   for (const stack of stacks) await deliver(stack, target);

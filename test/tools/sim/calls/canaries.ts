@@ -11,7 +11,7 @@ import {
   computeShares,
   describeRoutes,
   findCatchAll,
-  type Instance,
+  type KnownInstance,
   parseRules,
   setVersionShare,
 } from '@muster/services';
@@ -242,7 +242,7 @@ class History {
     this.violation ??= { invariant, text };
   }
 
-  #works({ status, url = '' }: Instance): boolean {
+  #works({ status, url = '' }: KnownInstance): boolean {
     return status === 'up' && this.#network.ports.has(url);
   }
 

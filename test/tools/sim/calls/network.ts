@@ -12,7 +12,7 @@ import {
   createProbe,
   type Dial,
   INSTANCE_CONNECT_TIMEOUT_MS,
-  type Probe,
+  type PortProbe,
   toConfirmedName,
 } from '@muster/services';
 import type { Dispatcher } from 'undici';
@@ -59,7 +59,7 @@ const errorWith = (code: string) => Object.assign(new Error(code), { code });
 export class SimNetwork {
   /** What is at each origin. The host of a `vanished` one is gone, so that nothing even refuses connections. */
   readonly ports = new Map<string, Port>();
-  readonly probe: Probe;
+  readonly probe: PortProbe;
   /** Hears of each request that waits for a connection to a host that is gone. */
   onVanished = (_path: string): void => {};
   /** Hears of each request whose connection breaks before its response. */

@@ -2,8 +2,8 @@
 import { utf8Text } from '@muster/base';
 import type { ConfigLayer } from '@muster/contract';
 import type { Event } from '@muster/kv';
-import { isOpen, type Progress } from '../../../../packages/configs/src/progress/progress.ts';
-import type { Proposal, Version } from '../../../../packages/configs/src/store/records.ts';
+import { type ChangeProgress, isOpen } from '../../../../packages/configs/src/progress/progress.ts';
+import type { LayerVersion, Proposal } from '../../../../packages/configs/src/store/records.ts';
 import type { SimReader } from './reader.ts';
 import type { Poison, World } from './world.ts';
 
@@ -15,7 +15,7 @@ export type ChangeHistory = {
   readonly startedAtMs: number;
   /** The store's generation in which the change began. */
   readonly generation: number;
-  progress: Progress | undefined;
+  progress: ChangeProgress | undefined;
   /** The highest step that it has reached. */
   step: number;
   /** When it was first tried or promoted. */
@@ -100,7 +100,7 @@ export class History {
     }
   }
 
-  #move(change: ChangeHistory, progress: Progress, revision: number, generation: number): void {
+  #move(change: ChangeHistory, progress: ChangeProgress, revision: number, generation: number): void {
     const { state, step, done, reason = '' } = progress;
     const names = progress.trial.flatMap((group) => group.names);
     const layers = change.proposal.layers.map(nameVersion).join(', ');
@@ -115,7 +115,7 @@ export class History {
     change.progress = progress;
   }
 
-  #noteVersion(version: Version): void {
+  #noteVersion(version: LayerVersion): void {
     const name = nameVersion(version);
     const isReused = this.#hashes.has(name) && this.#hashes.get(name) !== version.hash;
     if (isReused) this.#world.fail('numbers', `${name} was stored with a second value`);

@@ -3,7 +3,7 @@ import {
   type Departure,
   type Follower,
   type Instruction,
-  type Selection,
+  type LayerSelection,
   TRIAL_LEASE_MS,
 } from '@muster/configs';
 import type { AnswerFrame, ConfigLayer } from '@muster/contract';
@@ -17,7 +17,7 @@ const HANG_MS = 30_000;
 /** What stays the same when a program restarts. */
 export type Program = {
   readonly name: string;
-  readonly selection: Selection;
+  readonly selection: LayerSelection;
   /** A program without a service is no instance. */
   readonly service: string | undefined;
   /** Poisoned values affect it. */

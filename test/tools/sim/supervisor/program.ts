@@ -1,11 +1,11 @@
 import type {
   CheckResult,
-  Ending,
+  ExitStatus,
   GroupState,
+  InstanceProbe,
   Launch,
   Location,
   PortUsage,
-  Probe,
   Program,
   Signal,
 } from '../../../../packages/supervisor/src/index.ts';
@@ -28,7 +28,7 @@ const CONNECTIONS = {
 };
 
 /** A program that behaves as its version says, and perhaps a wrapper around it. */
-export class SimulatedProgram implements Program, Probe {
+export class SimulatedProgram implements Program, InstanceProbe {
   readonly version: Version;
   readonly launch: Launch;
   readonly listing: SimulatedListing;
@@ -45,7 +45,7 @@ export class SimulatedProgram implements Program, Probe {
   onSignal = (_: Signal) => {};
 
   readonly #world: World;
-  readonly #exit = Promise.withResolvers<Ending>();
+  readonly #exit = Promise.withResolvers<ExitStatus>();
   readonly exited = this.#exit.promise;
   readonly #firstAnswer = Promise.withResolvers<CheckResult>();
   #hasWrapper: boolean;
@@ -178,7 +178,7 @@ export class SimulatedProgram implements Program, Probe {
     else this.#schedule(this.version.behaviour.exitMs, () => this.#end({ status: 0 }));
   }
 
-  #end(ending: Ending): void {
+  #end(ending: ExitStatus): void {
     this.isAlive = false;
     this.#log(`ends with ${ending.signal ?? ending.status}`);
     this.#firstAnswer.resolve({ health: 'critical', reason: 'the connection was reset' });

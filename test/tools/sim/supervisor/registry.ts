@@ -1,17 +1,17 @@
 import type {
-  Call,
-  Drain,
-  Listing,
+  DrainPolicy,
+  InstanceListing,
   ListingState,
-  Registry,
   RolloutProgress,
+  ServiceEdge,
   ServiceSpec,
+  SupervisorRegistry,
 } from '../../../../packages/supervisor/src/index.ts';
 import type { Version } from './scenario.ts';
 import type { World } from './world.ts';
 
 /** A registry that answers late, and not at all while it is away. */
-export class SimulatedRegistry implements Omit<Registry, 'followConfig' | 'takeTurn'> {
+export class SimulatedRegistry implements Omit<SupervisorRegistry, 'followConfig' | 'takeTurn'> {
   /** Runs when the registry is back. */
   onReturn = () => {};
   /** The latest listing with each id. */
@@ -68,14 +68,14 @@ export class SimulatedRegistry implements Omit<Registry, 'followConfig' | 'takeT
     return this.#world.answer(this.isUp);
   }
 
-  createListing(_: ServiceSpec, id: string): Listing {
+  createListing(_: ServiceSpec, id: string): InstanceListing {
     this.#world.check(this.listings.get(id)?.isClosed !== false, 'exclusive', `${id} is listed twice`);
     const listing = new SimulatedListing(this.#world, this, id);
     this.listings.set(id, listing);
     return listing;
   }
 
-  async listCalls(): Promise<readonly Call[]> {
+  async listCalls(): Promise<readonly ServiceEdge[]> {
     await this.serve();
     const drawName = () => `s${this.#world.prng.int(0, 4)}`;
     return Array.from({ length: 4 }, () => ({ from: drawName(), to: drawName() }));
@@ -107,7 +107,7 @@ export class SimulatedRegistry implements Omit<Registry, 'followConfig' | 'takeT
   }
 }
 
-export class SimulatedListing implements Listing {
+export class SimulatedListing implements InstanceListing {
   /** What callers see. */
   status: ListingState['status'] | 'draining' | undefined;
   /** Whether callers have ever seen the instance `up`. */
@@ -139,7 +139,7 @@ export class SimulatedListing implements Listing {
     return this.#write(state.status);
   }
 
-  async drain({ timeoutMs, lingerMs = 0 }: Drain): Promise<void> {
+  async drain({ timeoutMs, lingerMs = 0 }: DrainPolicy): Promise<void> {
     this.onDrain();
     this.isLeaving = true;
     this.leftAtMs = Math.min(this.leftAtMs, this.#world.nowMs);

@@ -7,9 +7,9 @@ import { createFixedSource } from '@muster/services/testing';
 import type { Dispatcher } from 'undici';
 import { Observations } from '../../../../packages/registry/src/evidence/observations.ts';
 import {
+  type EvidenceQuestion,
   type Findings,
   mergeFindings,
-  type Question,
 } from '../../../../packages/registry/src/evidence/question.ts';
 import type { RulesDocument } from '../../../../packages/registry/src/routing/rules-document.ts';
 import { TrafficTable } from '../../../../packages/registry/src/traffic/traffic-table.ts';
@@ -97,7 +97,7 @@ export class Traffic {
   }
 
   /** Asks all servers, as the elected one does. */
-  gather(question: Question): Findings {
+  gather(question: EvidenceQuestion): Findings {
     if ('instances' in question.candidate) this.#onTrial = question.candidate.instances;
     return mergeFindings(this.servers.map(({ observations }) => observations.observe(question).report()));
   }

@@ -5,7 +5,7 @@ import { countPeers, rankInstances, toQuestion } from '../../../../packages/conf
 import type { TrialVerdict } from '../../../../packages/configs/src/harm/trial.ts';
 import { decide } from '../../../../packages/configs/src/harm/verdict.ts';
 import { planStart } from '../../../../packages/registry/src/rollouts/plan.ts';
-import { Counters } from '../../../../packages/registry/src/traffic/counters.ts';
+import { TrafficCounters } from '../../../../packages/registry/src/traffic/counters.ts';
 import type { Operation } from './canary-worlds.ts';
 import { type Fate, SERVICE, Traffic } from './traffic.ts';
 import { CHANGE_AT_MS, type Defect, type SimulatedInstance, type TrialWorld } from './trial-worlds.ts';
@@ -88,7 +88,7 @@ export class TrialSimulation {
     const parts = servers.flatMap(({ table }) => runSteps(table.read(question)));
     const traffic = [...Map.groupBy(parts, ({ label }) => label)].map(([instance, own]) => ({
       instance,
-      ...own.reduce((total, part) => total.add(part), new Counters()).summarize(),
+      ...own.reduce((total, part) => total.add(part), new TrafficCounters()).summarize(),
       ...Object.assign({}, ...own.map(({ symptoms }) => symptoms)),
     }));
     return rankInstances(ids, {

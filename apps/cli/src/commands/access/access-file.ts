@@ -5,13 +5,13 @@ import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { nearest, orElse, prefixEnd, utf8 } from '@muster/base';
 import {
+  type AccessGrant,
   BUILT_IN_ROLES,
   type BuiltInRole,
   type ClaimRule,
   CONFIG_PREFIX,
   type ConfigGrant,
   DEFAULT_NAMESPACE,
-  type Grant,
   type GrantKind,
   isGatewayUser,
   isLaneName,
@@ -52,7 +52,7 @@ export type AccessFile = {
   readonly services: ReadonlyMap<string, readonly Permission[]>;
   /** What each service calls, as `NAMESPACE/NAME`. */
   readonly calls: Readonly<Record<string, readonly string[]>>;
-  readonly users: ReadonlyMap<string, Grant>;
+  readonly users: ReadonlyMap<string, AccessGrant>;
   readonly issuers: readonly OidcIssuer[];
 };
 
@@ -113,12 +113,12 @@ function isKeyPrefix(text: string): boolean {
 export const permitService = (user: string, line: object): Permission[] =>
   new Reader('.').readService(user, line);
 
-/** Throws a `Failure`. */
+/** Throws a `CommandFailure`. */
 export function readAccessFile(path: string): AccessFile {
   return parseAccessFile(readInputFile(path), path, dirname(path));
 }
 
-/** Throws a `Failure` that lists what is wrong in the whole file. The files that it names are relative to `folder`. */
+/** Throws a `CommandFailure` that lists what is wrong in the whole file. The files that it names are relative to `folder`. */
 export function parseAccessFile(text: string, file: string, folder: string): AccessFile {
   const reader = new Reader(folder);
   const root = parseYamlFile(text, file);
@@ -226,7 +226,7 @@ class Reader {
     ];
   }
 
-  readUser(name: string, line: unknown): Grant {
+  readUser(name: string, line: unknown): AccessGrant {
     const at = `users.${name}`;
     this.#expect(
       at,
@@ -297,7 +297,7 @@ class Reader {
     return { ...match, service: this.#readText(`${at}.service`, service, 'a name') };
   }
 
-  #readGrant(at: string, fields: Readonly<Record<string, unknown>>): Grant {
+  #readGrant(at: string, fields: Readonly<Record<string, unknown>>): AccessGrant {
     const read = (kind: GrantKind, isName: (name: string) => boolean) => {
       const isValid = (text: string) =>
         isNamespace(splitServiceName(text).ns) && isName(splitServiceName(text).name);

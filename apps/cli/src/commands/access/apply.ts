@@ -5,20 +5,20 @@ import { dirname } from 'node:path';
 import { orElse } from '@muster/base';
 import { type CurrentUser, isGatewayUser, KvError, matchRule, toRuleUser } from '@muster/contract';
 import type { ConnectSpec, EtcdClient } from '../../client/connect.ts';
-import type { Call, Run } from '../../parser/command.ts';
+import type { RunVerb, VerbCall } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';
-import { errorText, Failure, onlyArg } from '../../process/failure.ts';
+import { CommandFailure, errorText, onlyArg } from '../../process/failure.ts';
 import { readInput } from '../../process/input-file.ts';
 import { inParallel } from '../../process/parallel.ts';
 import { parseAccessFile } from './access-file.ts';
 import type { ACCESS_FLAGS } from './flags.ts';
-import { type AuthState, type Plan, planAccess } from './plan.ts';
+import { type AccessPlan, type AuthState, planAccess } from './plan.ts';
 
-type ApplyCall = Call<typeof ACCESS_FLAGS>;
+type ApplyCall = VerbCall<typeof ACCESS_FLAGS>;
 
 const CALLS_AT_A_TIME = 16;
 
-export const applyAccess: Run<typeof ACCESS_FLAGS> = async (call) => {
+export const applyAccess: RunVerb<typeof ACCESS_FLAGS> = async (call) => {
   const path = onlyArg(
     call.args,
     'access apply command needs a file as its argument, or - for standard input',
@@ -31,7 +31,7 @@ export const applyAccess: Run<typeof ACCESS_FLAGS> = async (call) => {
   if (!call.flags['replace-all']) refuseReplacement(plan, name);
   for (const [done, write] of call.flags['dry-run'] ? [] : plan.writes.entries()) {
     await write(client.api, client.options(call.signal)).catch((error) => {
-      throw new Failure(
+      throw new CommandFailure(
         `${errorText(error)}, after ${done} of ${plan.writes.length} writes: apply the file again to finish`,
       );
     });
@@ -49,7 +49,7 @@ export const applyAccess: Run<typeof ACCESS_FLAGS> = async (call) => {
 };
 
 /** Throws if somebody who has left the file keeps access. */
-function requireRemovals({ remaining }: Plan): void {
+function requireRemovals({ remaining }: AccessPlan): void {
   if (remaining.size === 0) return;
 
   const describe = ([name, roles]: [string, readonly string[]]) =>
@@ -59,7 +59,7 @@ function requireRemovals({ remaining }: Plan): void {
     ...[...remaining].map(describe),
     'Then apply the file again',
   ];
-  throw new Failure(lines.join('\n  '));
+  throw new CommandFailure(lines.join('\n  '));
 }
 
 export async function readState({ api, options }: EtcdClient, signal: AbortSignal): Promise<AuthState> {
@@ -73,7 +73,9 @@ export async function readState({ api, options }: EtcdClient, signal: AbortSigna
   };
   const { users } = await api.userList(options(signal)).catch((error) => {
     if (KvError.from(error).code !== 'PERMISSION_DENIED') throw error;
-    throw new Failure(`${errorText(error)}: comparing or applying an access file takes the role admin`);
+    throw new CommandFailure(
+      `${errorText(error)}: comparing or applying an access file takes the role admin`,
+    );
   });
   const { roles } = await api.roleList(options(signal));
   return {
@@ -86,18 +88,18 @@ export async function readState({ api, options }: EtcdClient, signal: AbortSigna
 }
 
 /** Throws if the file keeps no entry of the former one, as an empty or a wrong file does. A deleted user's password is gone for good. */
-function refuseReplacement({ steps }: Plan, file: string): void {
+function refuseReplacement({ steps }: AccessPlan, file: string): void {
   const former = steps.filter(({ kind, result }) => kind !== 'role' && result !== 'created');
   const keepsAny = former.some(({ result }) => result === 'changed' || result === 'unchanged');
   if (former.length === 0 || keepsAny) return;
   const names = former.map(({ name }) => name).join(', ');
-  throw new Failure(
+  throw new CommandFailure(
     `nothing was written, because ${file} would remove all that the former file has declared (${names}): if it is the right file, add --replace-all`,
   );
 }
 
 /** Throws if this command's own login could not apply another file afterwards. */
-async function refuseLockout(call: ApplyCall, { demoted, document }: Plan): Promise<void> {
+async function refuseLockout(call: ApplyCall, { demoted, document }: AccessPlan): Promise<void> {
   const spec = await call.spec();
   const { credentials } = spec;
   const claims = credentials && 'token' in credentials ? decodeClaims(credentials.token) : undefined;
@@ -113,7 +115,7 @@ async function refuseLockout(call: ApplyCall, { demoted, document }: Plan): Prom
     : demoted.has(user ?? '');
   const whose = isAdminByRule ? 'your token' : `your own user, ${user}`;
   if (isLost)
-    throw new Failure(
+    throw new CommandFailure(
       `nothing was written, because the file would take the role admin from ${whose}: keep it, or have another admin apply the file`,
     );
 }

@@ -1,8 +1,8 @@
 import { FORMATS } from '../../flags/globals.ts';
-import { type Group, verb } from '../../parser/command.ts';
+import { type VerbGroup, verb } from '../../parser/command.ts';
 import { ACCESS_FLAGS } from './flags.ts';
 
-export const ACCESS: Group = {
+export const ACCESS: VerbGroup = {
   name: 'access',
   summary: 'Who may do what, declared in one file',
   children: [

@@ -18,8 +18,8 @@ import {
   toServiceRole,
   toStoreRoles,
 } from '@muster/contract';
-import type { CallOptions, EtcdApi, Permission } from '@muster/kv';
-import { Failure } from '../../process/failure.ts';
+import type { EtcdApi, EtcdCallOptions, Permission } from '@muster/kv';
+import { CommandFailure } from '../../process/failure.ts';
 import { type AccessFile, isSameIssuer, listGranted, ROLE_PERMISSIONS } from './access-file.ts';
 import { describeRange, wordPermissions, wordRoles } from './words.ts';
 
@@ -44,10 +44,10 @@ export type AuthWriter = {
   readonly [Name in Change]: (...args: Parameters<EtcdApi[Name]>) => Promise<unknown>;
 };
 
-type Write = (api: AuthWriter, options: CallOptions) => Promise<unknown>;
+type Write = (api: AuthWriter, options: EtcdCallOptions) => Promise<unknown>;
 
 /** What happens to one entry of the file. */
-export type Step = {
+type AccessStep = {
   readonly kind: 'role' | 'service' | 'user' | 'issuer';
   readonly name: string;
   readonly result: 'created' | 'changed' | 'unchanged' | 'removed' | 'not removed';
@@ -55,8 +55,8 @@ export type Step = {
   readonly changes: readonly string[];
 };
 
-export type Plan = {
-  readonly steps: readonly Step[];
+export type AccessPlan = {
+  readonly steps: readonly AccessStep[];
   readonly warnings: readonly string[];
   /** The users who have left the file and keep access, each with the roles that were given by hand. */
   readonly remaining: ReadonlyMap<string, readonly string[]>;
@@ -81,8 +81,8 @@ function mergeByRange(permissions: readonly Permission[]): Map<string, Permissio
   return merged;
 }
 
-/** Throws a `Failure` if a role that the file needs belongs to somebody else, or if a service would have the role root. */
-export function planAccess(file: AccessFile, state: AuthState): Plan {
+/** Throws a `CommandFailure` if a role that the file needs belongs to somebody else, or if a service would have the role root. */
+export function planAccess(file: AccessFile, state: AuthState): AccessPlan {
   const before = decodeAccess(state.roles.get(ACCESS_ROLE) ?? []);
   const planner = new Planner(state);
   const planning = { file, state, before, planner };
@@ -125,12 +125,17 @@ type Planning = {
   readonly planner: Planner;
 };
 
-function toStep(kind: Step['kind'], name: string, existed: boolean, changes: readonly string[]): Step {
+function toStep(
+  kind: AccessStep['kind'],
+  name: string,
+  existed: boolean,
+  changes: readonly string[],
+): AccessStep {
   if (!existed) return { kind, name, result: 'created', changes };
   return { kind, name, result: changes.length > 0 ? 'changed' : 'unchanged', changes };
 }
 
-function planRoles({ file, state, before, planner }: Planning, grants: readonly string[]): Step[] {
+function planRoles({ file, state, before, planner }: Planning, grants: readonly string[]): AccessStep[] {
   const granted = Object.fromEntries(grants.map((role) => [role, listGranted(role, file)]));
   return Object.entries({ ...ROLE_PERMISSIONS, ...granted }).flatMap(([name, permissions]) => {
     const own = permissions.map(describeRange);
@@ -138,7 +143,7 @@ function planRoles({ file, state, before, planner }: Planning, grants: readonly 
       before.version === 0 &&
       state.roles.get(name)?.some((permission) => !own.includes(describeRange(permission)))
     )
-      throw new Failure(
+      throw new CommandFailure(
         `nothing was written, because the built-in role ${name} would replace one of yours: give its users another role, and delete it`,
       );
     const changes = planner.putRole(name, permissions);
@@ -148,12 +153,12 @@ function planRoles({ file, state, before, planner }: Planning, grants: readonly 
   });
 }
 
-function planUsers({ file, state, before, planner }: Planning): Step[] {
+function planUsers({ file, state, before, planner }: Planning): AccessStep[] {
   const services = [...file.services].map(([name, permissions]) => {
     const role = toServiceRole(name);
     const wasUser = before.users.includes(name);
     if (state.users.get(name)?.includes(ROOT) && !wasUser)
-      throw new Failure(
+      throw new CommandFailure(
         `nothing was written, because the service ${name} would log in as the user ${name}, who may do everything: give the service another name or a namespace, or take the role root from that user`,
       );
     const changes = [...planner.putRole(role, permissions), ...planner.putUser(name, [role], wasUser)];
@@ -168,7 +173,7 @@ function planUsers({ file, state, before, planner }: Planning): Step[] {
   return [...services, ...users];
 }
 
-function planIssuers({ file, before, planner }: Planning): Step[] {
+function planIssuers({ file, before, planner }: Planning): AccessStep[] {
   return file.issuers.map((issuer) => {
     const old = before.issuers.find((known) => isSameIssuer(known, issuer));
     const changes = compareLines(listLines(old), listLines(issuer));
@@ -182,7 +187,7 @@ function planIssuers({ file, before, planner }: Planning): Step[] {
 }
 
 /** Removes the services, users and issuers of the former file that this one does not list. */
-function planUnlisted(planning: Planning): Step[] {
+function planUnlisted(planning: Planning): AccessStep[] {
   const { file, state, before, planner } = planning;
   const unlisted = before.users.filter((name) => !file.services.has(name) && !file.users.has(name));
   if (unlisted.includes(ROOT))
@@ -194,7 +199,7 @@ function planUnlisted(planning: Planning): Step[] {
   const services = [...state.roles.keys()]
     .flatMap((role) => parseServiceRole(role) ?? [])
     .filter((name) => !file.services.has(name));
-  const toUserRemoval = (kind: Step['kind'], name: string, changes: readonly string[]): Step =>
+  const toUserRemoval = (kind: AccessStep['kind'], name: string, changes: readonly string[]): AccessStep =>
     planner.remaining.has(name)
       ? { kind, name, result: 'not removed', changes }
       : toRemoval(kind, name, changes);
@@ -205,7 +210,7 @@ function planUnlisted(planning: Planning): Step[] {
   ];
 }
 
-function toRemoval(kind: Step['kind'], name: string, changes: readonly string[]): Step {
+function toRemoval(kind: AccessStep['kind'], name: string, changes: readonly string[]): AccessStep {
   return { kind, name, result: 'removed', changes };
 }
 
@@ -224,7 +229,7 @@ function pruneRuleUsers({ state, planner }: Planning, document: AccessDocument):
     if (isRuleUser(name) && !needed.includes(name)) planner.deleteUser(name);
 }
 
-function pruneGrantRoles({ state, planner }: Planning, grants: readonly string[]): Step[] {
+function pruneGrantRoles({ state, planner }: Planning, grants: readonly string[]): AccessStep[] {
   const unused = [...state.roles.keys()].filter((role) => isGrantRole(role) && !grants.includes(role));
   for (const role of unused) planner.deleteRole(role);
   return unused.map((role) => toRemoval('role', role, []));

@@ -1,10 +1,10 @@
 import { rawBytes } from '@muster/base';
 import type { PermissionType } from '@muster/kv';
-import { type KeyRange, parseKeyRange } from '../../client/key-range.ts';
+import { parseKeyRange, type RequestRange } from '../../client/key-range.ts';
 import { bool, type FlagValues } from '../../flags/flag.ts';
 import { verb } from '../../parser/command.ts';
 import { doneView } from '../../print/header.ts';
-import type { Text } from '../../print/printer.ts';
+import type { OutputParts } from '../../print/printer.ts';
 import { badArgs, onlyArg } from '../../process/failure.ts';
 import { namesView, rangeText, roleView } from './views.ts';
 
@@ -88,7 +88,7 @@ export const ROLE_VERBS = [
       const result = await call.send((api, options) => api.roleRevokePermission(request, options));
       const view = doneView('', 'AuthRoleRevokePermissionResponse', result);
       const shown = rangeText(rawBytes(range[0] as string), rangeEnd, false);
-      const text: Text = [
+      const text: OutputParts = [
         `Permission of ${rangeEnd ? 'range' : 'key'} `,
         ...shown,
         ` is revoked from role ${role}\n`,
@@ -107,7 +107,7 @@ function isPermissionType(text: string): text is PermissionType {
 }
 
 /** etcdctl words these errors differently here than for `get` and `del`. */
-function permissionRange(args: readonly string[], flags: FlagValues<typeof PERMISSION_FLAGS>): KeyRange {
+function permissionRange(args: readonly string[], flags: FlagValues<typeof PERMISSION_FLAGS>): RequestRange {
   const [, end] = args;
   if (flags.prefix && flags['from-key'])
     throw badArgs('--from-key and --prefix flags are mutually exclusive');

@@ -1,10 +1,10 @@
 import { unless } from '@muster/contract';
 import { parseLogin } from '../../client/connect.ts';
 import { bool, string } from '../../flags/flag.ts';
-import { type Call, verb } from '../../parser/command.ts';
+import { type VerbCall, verb } from '../../parser/command.ts';
 import { doneView } from '../../print/header.ts';
-import type { Text } from '../../print/printer.ts';
-import { badArgs, Failure, onlyArg } from '../../process/failure.ts';
+import type { OutputParts } from '../../print/printer.ts';
+import { badArgs, CommandFailure, onlyArg } from '../../process/failure.ts';
 import type { Io } from '../../process/io.ts';
 import { firstLine, readPassword } from '../../process/password-prompt.ts';
 import { namesView, roleText, userView } from './views.ts';
@@ -59,7 +59,7 @@ export const USER_VERBS = [
       const { api, options } = await call.connect();
       const result = await api.userGet({ name }, options(call.signal));
       if (!call.flags.detail) return userView(name, result);
-      const roles: Text[] = [];
+      const roles: OutputParts[] = [];
       for (const role of result.roles) {
         roles.push([
           '\n',
@@ -105,7 +105,7 @@ export const USER_VERBS = [
       const result = await call.send((api, options) =>
         unless('INVALID_AUTH_MANAGEMENT', api.userChangePassword({ name, password }, options)),
       );
-      if (!result) throw new Failure(`${name} ${NO_PASSWORD}`);
+      if (!result) throw new CommandFailure(`${name} ${NO_PASSWORD}`);
       return doneView('Password updated\n', 'AuthUserChangePasswordResponse', result);
     },
   }),
@@ -130,7 +130,7 @@ async function newPassword(name: string, interactive: boolean, io: Io): Promise<
   return password;
 }
 
-function pair({ args }: Pick<Call, 'args'>, otherwise: string): readonly [string, string] {
+function pair({ args }: Pick<VerbCall, 'args'>, otherwise: string): readonly [string, string] {
   if (args.length !== 2) throw badArgs(otherwise);
   return args as readonly [string, string];
 }

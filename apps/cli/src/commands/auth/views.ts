@@ -2,12 +2,12 @@ import { equalBytes, prefixEnd } from '@muster/base';
 import type { Permission, WithHeader } from '@muster/kv';
 import { type GoValue, goQuote, omitEmpty } from '../../print/go-text.ts';
 import { headerFields, responseMessage } from '../../print/header.ts';
-import type { Text, View } from '../../print/printer.ts';
+import type { OutputParts, PrintView } from '../../print/printer.ts';
 
 const OPEN_ENDED = Uint8Array.of(0);
 const PERMISSION_NUMBERS = { read: 0, write: 1, readwrite: 2 } as const;
 
-export function userView(name: string, result: WithHeader<{ readonly roles: readonly string[] }>): View {
+export function userView(name: string, result: WithHeader<{ readonly roles: readonly string[] }>): PrintView {
   return {
     simple: () => [`User: ${name}\n`, ['Roles:', ...result.roles].join(' '), '\n'],
     fields: () => [headerFields(result.header), ...result.roles.map((role) => `"Role" : ${goQuote(role)}\n`)],
@@ -19,7 +19,7 @@ export function namesView(
   kind: 'users' | 'roles',
   result: WithHeader<unknown>,
   names: readonly string[],
-): View {
+): PrintView {
   const [message, label] =
     kind === 'users' ? ['AuthUserListResponse', 'User'] : ['AuthRoleListResponse', 'Role'];
   return {
@@ -32,7 +32,7 @@ export function namesView(
 export function roleView(
   name: string,
   result: WithHeader<{ readonly permissions: readonly Permission[] }>,
-): View {
+): PrintView {
   const { header, permissions } = result;
   return {
     simple: () => roleText(name, permissions),
@@ -58,7 +58,7 @@ function permissionFields(permission: Permission): GoValue {
 }
 
 /** As `role get` and `user get --detail` list a role. */
-export function roleText(name: string, permissions: readonly Permission[]): Text {
+export function roleText(name: string, permissions: readonly Permission[]): OutputParts {
   const lines = (types: readonly string[]) =>
     permissions
       .filter((permission) => types.includes(permission.type))
@@ -73,7 +73,11 @@ export function roleText(name: string, permissions: readonly Permission[]): Text
 }
 
 /** `key`, `[a, b)` or `[a, <open ended>`; with the prefix that the range is. */
-export function rangeText(key: Uint8Array, rangeEnd: Uint8Array | undefined, withPrefix: boolean): Text {
+export function rangeText(
+  key: Uint8Array,
+  rangeEnd: Uint8Array | undefined,
+  withPrefix: boolean,
+): OutputParts {
   if (!rangeEnd || rangeEnd.length === 0) return [key];
   if (equalBytes(rangeEnd, OPEN_ENDED)) return ['[', key, ', <open ended>'];
   const isPrefix = withPrefix && equalBytes(prefixEnd(key), rangeEnd);

@@ -2,7 +2,7 @@ import { rawBytes } from '@muster/base';
 import type { EtcdClient } from '../../client/connect.ts';
 import { formatDuration } from '../../flags/duration.ts';
 import { bool, int } from '../../flags/flag.ts';
-import { type Call, verb } from '../../parser/command.ts';
+import { type VerbCall, verb } from '../../parser/command.ts';
 import {
   type EndpointHash,
   type EndpointHealth,
@@ -11,22 +11,26 @@ import {
   healthView,
   statusView,
 } from '../../print/cluster-views.ts';
-import { Exit, errorText, Failure } from '../../process/failure.ts';
+import { CommandFailure, Exit, errorText } from '../../process/failure.ts';
 
 /** Returns --endpoints, or with --cluster the client URLs of all members. */
-async function listEndpoints(call: Call<typeof CLUSTER_FLAGS>): Promise<readonly string[]> {
+async function listEndpoints(call: VerbCall<typeof CLUSTER_FLAGS>): Promise<readonly string[]> {
   if (!call.flags.cluster) return call.globals.endpoints;
   const { api, options, mayUse } = await call.connect();
   const { members } = await api
     .memberList({ linearizable: false }, options(call.signal))
     .catch((error: unknown) => {
-      throw new Failure(`failed to fetch endpoints from etcd cluster member list: ${errorText(error)}`);
+      throw new CommandFailure(
+        `failed to fetch endpoints from etcd cluster member list: ${errorText(error)}`,
+      );
     });
   return members.flatMap(({ name, clientUrls }) => {
     const usable = clientUrls.filter(mayUse);
     if (usable.length > 0 || clientUrls.length === 0) return usable;
     const remedy = `to use it in clear text, add ${clientUrls[0]} to --endpoints`;
-    throw new Failure(`all --endpoints have TLS, but the member ${name} advertises no https URL: ${remedy}`);
+    throw new CommandFailure(
+      `all --endpoints have TLS, but the member ${name} advertises no https URL: ${remedy}`,
+    );
   });
 }
 
@@ -46,7 +50,7 @@ export const ENDPOINT_VERBS = [
         list.push({ endpoint, hash: await client.api.hashKv(request, client.options(call.signal)) });
       });
       await call.printer.print(hashKvView(list));
-      if (failed !== undefined) throw new Failure(failed);
+      if (failed !== undefined) throw new CommandFailure(failed);
     },
   }),
   verb({
@@ -63,7 +67,7 @@ export const ENDPOINT_VERBS = [
       } else {
         await call.printer.print(healthView(list));
       }
-      if (list.some((report) => !report.health)) throw new Failure('unhealthy cluster');
+      if (list.some((report) => !report.health)) throw new CommandFailure('unhealthy cluster');
     },
   }),
   verb({
@@ -81,14 +85,14 @@ export const ENDPOINT_VERBS = [
         list.push({ endpoint, status: await client.api.status(client.options(call.signal)) });
       });
       await call.printer.print(statusView(list));
-      if (failed !== undefined) throw new Failure('', Exit.ERROR);
+      if (failed !== undefined) throw new CommandFailure('', Exit.ERROR);
     },
   }),
 ];
 
 /** Runs `act` on each endpoint in order. Prints failures, as `doing` with the endpoint for `%s`, and returns the last one. */
 export async function eachEndpoint(
-  call: Call<typeof CLUSTER_FLAGS>,
+  call: VerbCall<typeof CLUSTER_FLAGS>,
   doing: string,
   act: (endpoint: string, client: EtcdClient) => Promise<void>,
 ): Promise<string | undefined> {
@@ -97,7 +101,7 @@ export async function eachEndpoint(
     try {
       await act(endpoint, await call.connect([endpoint]));
     } catch (error) {
-      if (error instanceof Failure) throw error;
+      if (error instanceof CommandFailure) throw error;
       failed = errorText(error);
       call.io.err(`Failed to ${doing.replace('%s', () => endpoint)} (${failed})\n`);
     }
@@ -116,7 +120,7 @@ const HEALTH_KEY = rawBytes('health');
 
 async function checkEndpointHealth(
   endpoint: string,
-  call: Call<typeof CLUSTER_FLAGS>,
+  call: VerbCall<typeof CLUSTER_FLAGS>,
 ): Promise<EndpointHealth> {
   const client = await call.connect([endpoint]);
   const startedAt = process.hrtime.bigint();

@@ -5,7 +5,7 @@ import { parseHex } from '../../flags/numbers.ts';
 import { verb } from '../../parser/command.ts';
 import { alarmView } from '../../print/cluster-views.ts';
 import { doneView } from '../../print/header.ts';
-import { badArgs, Exit, Failure, onlyArg } from '../../process/failure.ts';
+import { badArgs, CommandFailure, Exit, onlyArg } from '../../process/failure.ts';
 import { ALL_ALARMS, CLUSTER_FLAGS, eachEndpoint } from './endpoint.ts';
 
 export const ALARM_VERBS = [
@@ -52,7 +52,7 @@ export const MAINTENANCE_VERBS = [
           call.io.out(`Finished defragmenting etcd member[${endpoint}]\n`);
         },
       );
-      if (failed !== undefined) throw new Failure('', Exit.ERROR);
+      if (failed !== undefined) throw new CommandFailure('', Exit.ERROR);
     },
   }),
   verb({

@@ -1,15 +1,15 @@
 import { bool, string, strings } from '../../flags/flag.ts';
 import { FORMATS } from '../../flags/globals.ts';
 import { parseMemberId } from '../../flags/numbers.ts';
-import { type Call, verb } from '../../parser/command.ts';
+import { type VerbCall, verb } from '../../parser/command.ts';
 import {
-  type Members,
+  type MemberListResult,
   memberAddView,
   memberListView,
   membersView,
   padId,
 } from '../../print/cluster-views.ts';
-import { badArgs, Failure, onlyArg } from '../../process/failure.ts';
+import { badArgs, CommandFailure, onlyArg } from '../../process/failure.ts';
 
 export const MEMBER_VERBS = [
   verb({
@@ -80,10 +80,10 @@ export const MEMBER_VERBS = [
 ];
 
 async function change(
-  call: Pick<Call, 'args' | 'printer'>,
+  call: Pick<VerbCall, 'args' | 'printer'>,
   done: string,
   message: string,
-  act: (id: bigint) => Promise<Members>,
+  act: (id: bigint) => Promise<MemberListResult>,
 ): Promise<void> {
   const text = onlyArg(call.args, 'member ID is not provided');
   const id = parseMemberId(text);
@@ -97,7 +97,7 @@ function parsePeerUrls(urls: readonly string[]): readonly string[] {
   if (urls.length === 0) throw badArgs('member peer urls not provided');
   for (const url of urls) {
     if (!/^(https?|unixs?):\/\//.test(url)) {
-      throw new Failure(`URL scheme must be http, https, unix, or unixs: ${url}`);
+      throw new CommandFailure(`URL scheme must be http, https, unix, or unixs: ${url}`);
     }
   }
   return urls;

@@ -1,9 +1,9 @@
 import { rawBytes } from '@muster/base';
 import { acquire, type Won } from '../../client/mutex.ts';
 import { bool } from '../../flags/flag.ts';
-import { type Call, verb } from '../../parser/command.ts';
+import { type VerbCall, verb } from '../../parser/command.ts';
 import { getView } from '../../print/kv-views.ts';
-import { badArgs, Failure } from '../../process/failure.ts';
+import { badArgs, CommandFailure } from '../../process/failure.ts';
 import { aborted } from '../../process/pause.ts';
 
 const ELECTION_TTL_SECONDS = 60;
@@ -26,31 +26,31 @@ export const ELECT = verb({
   },
 });
 
-async function observe(call: Call<typeof ELECT_FLAGS>, name: string): Promise<void> {
+async function observe(call: VerbCall<typeof ELECT_FLAGS>, name: string): Promise<void> {
   const { concurrency } = await call.connect();
   const request = { name: rawBytes(name) };
   for await (const leader of concurrency.observe(request, { signal: call.signal })) {
     await printLeader(call, leader);
   }
-  if (!call.signal.aborted) throw new Failure('election observation ended');
+  if (!call.signal.aborted) throw new CommandFailure('election observation ended');
 }
 
 /** Leads until the command is stopped, then resigns. */
-async function campaign(call: Call<typeof ELECT_FLAGS>, name: string, proposal: string): Promise<void> {
+async function campaign(call: VerbCall<typeof ELECT_FLAGS>, name: string, proposal: string): Promise<void> {
   const client = await call.connect();
   const wanted = { name: rawBytes(name), value: rawBytes(proposal), ttlSeconds: ELECTION_TTL_SECONDS };
   const { session, won } = await acquire(client, wanted, call.signal);
   try {
     await printLeader(call, won);
     await aborted(session.ended);
-    if (session.lost) throw new Failure('elect: session expired');
+    if (session.lost) throw new CommandFailure('elect: session expired');
   } finally {
     // Revoking the lease deletes the leader's key.
     await session.close();
   }
 }
 
-function printLeader(call: Call<typeof ELECT_FLAGS>, { header, kv }: Won): Promise<void> {
+function printLeader(call: VerbCall<typeof ELECT_FLAGS>, { header, kv }: Won): Promise<void> {
   const result = { header, revision: header.revision ?? 0, kvs: [kv], more: false, count: 1 };
   return call.printer.print(getView(result));
 }

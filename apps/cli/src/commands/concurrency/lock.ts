@@ -6,7 +6,7 @@ import { acquire } from '../../client/mutex.ts';
 import { int } from '../../flags/flag.ts';
 import { verb } from '../../parser/command.ts';
 import { runProgram } from '../../process/child.ts';
-import { badArgs, Failure } from '../../process/failure.ts';
+import { badArgs, CommandFailure } from '../../process/failure.ts';
 import { aborted } from '../../process/pause.ts';
 
 /** Names the holder as the SDK does. The program's arguments are left out, because they may hold secrets. */
@@ -51,7 +51,7 @@ export const LOCK = verb({
         call.io.out(Buffer.concat([kv.key, Buffer.from('\n')]));
         await aborted(session.ended);
       }
-      if (session.lost) throw new Failure('session expired');
+      if (session.lost) throw new CommandFailure('session expired');
     } finally {
       // Revoking the lease deletes the lock's key.
       await session.close();

@@ -4,10 +4,16 @@ import { basename, dirname, extname, join } from 'node:path';
 import { printable } from '@muster/base';
 import { type ConfigChangedLayer, type ConfigRollout, DEFAULT_NAMESPACE } from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
-import type { Run } from '../../parser/command.ts';
-import { compareLayers, count, formatScope, type Layer, summarizeFields } from '../../print/config-words.ts';
-import { listView, type View } from '../../print/printer.ts';
-import { Exit, Failure, onlyArg } from '../../process/failure.ts';
+import type { RunVerb } from '../../parser/command.ts';
+import {
+  compareLayers,
+  count,
+  formatScope,
+  type PrintedLayer,
+  summarizeFields,
+} from '../../print/config-words.ts';
+import { listView, type PrintView } from '../../print/printer.ts';
+import { CommandFailure, Exit, onlyArg } from '../../process/failure.ts';
 import { openRegistry } from '../service/service.ts';
 import { finishChange, readTrialOptions, startChange } from './change.ts';
 import type { APPLY_FLAGS } from './flags.ts';
@@ -19,9 +25,9 @@ const USUAL_NAMESPACES =
   /^(dev|development|local|test|testing|qa|uat|stage|staging|preprod|prod|production)$/i;
 const HINTS_MAX = 10;
 
-type File = Layer & { readonly file: string };
+type File = PrintedLayer & { readonly file: string };
 
-export const applyFolder: Run<typeof APPLY_FLAGS> = async (call) => {
+export const applyFolder: RunVerb<typeof APPLY_FLAGS> = async (call) => {
   const folder = onlyArg(call.args, 'config apply needs a folder as its argument');
   const { ns, lane } = readScope(call);
   const options = await readTrialOptions(call);
@@ -30,7 +36,7 @@ export const applyFolder: Run<typeof APPLY_FLAGS> = async (call) => {
   for (const file of skipped)
     call.io.err(`Warning: ${printable(file)} is left out, because it is hidden: name it as in orders.env\n`);
   if (files.length === 0)
-    throw new Failure(
+    throw new CommandFailure(
       `${folder} has no file such as orders.yaml, so nothing was written or deleted`,
       Exit.INVALID_INPUT,
     );
@@ -66,7 +72,7 @@ function listHints(files: readonly File[]): string[] {
   });
 }
 
-function toFolderView(files: readonly Layer[], rollout: ConfigRollout): View {
+function toFolderView(files: readonly PrintedLayer[], rollout: ConfigRollout): PrintView {
   const changed = rollout.state === 'unchanged' ? [] : rollout.layers.toSorted(compareLayers);
   const rows = changed.map((layer) => [
     layer.name,
@@ -76,7 +82,7 @@ function toFolderView(files: readonly Layer[], rollout: ConfigRollout): View {
     summarizeFields(layer.fields),
   ]);
 
-  const identify = (layer: Layer): string => `${layer.name} ${formatScope(layer)}`;
+  const identify = (layer: PrintedLayer): string => `${layer.name} ${formatScope(layer)}`;
   const differing = new Set([...changed, ...(rollout.drift ?? [])].map(identify));
   const unchanged = files.filter((file) => !differing.has(identify(file))).length;
   const rest = unchanged > 0 ? [`${count(unchanged, 'file')} unchanged\n`] : [];

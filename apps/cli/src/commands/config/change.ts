@@ -11,9 +11,9 @@ import {
 import { findGoal } from '@muster/sdk/config-change';
 import { findProblem, type RegistryClient } from '../../client/registry.ts';
 import { nameUser } from '../../flags/globals.ts';
-import type { Call } from '../../parser/command.ts';
+import type { VerbCall } from '../../parser/command.ts';
 import { compareLayers, count, describeScope } from '../../print/config-words.ts';
-import type { View } from '../../print/printer.ts';
+import type { PrintView } from '../../print/printer.ts';
 import { badArgs, Exit, refuseFile } from '../../process/failure.ts';
 import type { CHANGE_FLAGS, TRIAL_FLAGS } from './flags.ts';
 import { listUnreached, requireSuccess } from './outcome.ts';
@@ -22,7 +22,7 @@ import { followChange } from './progress.ts';
 const LAYERS_SHOWN = 20;
 
 /** The answer is to come at once, so that the command can show each step. */
-export async function readChangeOptions(call: Call<typeof CHANGE_FLAGS>) {
+export async function readChangeOptions(call: VerbCall<typeof CHANGE_FLAGS>) {
   const { by, note, now, force, 'dry-run': dryRun } = call.flags;
   const { credentials, cert } = await call.spec();
   const hasNamelessLogin = credentials ? 'token' in credentials : cert !== '';
@@ -37,7 +37,7 @@ export async function readChangeOptions(call: Call<typeof CHANGE_FLAGS>) {
   };
 }
 
-export async function readTrialOptions(call: Call<typeof TRIAL_FLAGS>) {
+export async function readTrialOptions(call: VerbCall<typeof TRIAL_FLAGS>) {
   const { now, every, 'min-calls': minCalls } = call.flags;
   const steps = call.flags.steps.map(Number);
   if (steps.some(Number.isNaN))
@@ -70,12 +70,12 @@ function describeMistake({ file, line, cause }: ConfigMistake): string {
   return [file, line && `line ${line}`, cause].filter(Boolean).join(': ');
 }
 
-/** Follows the change, prints `toView` of its end, and throws a `Failure` unless all readers have it. */
+/** Follows the change, prints `toView` of its end, and throws a `CommandFailure` unless all readers have it. */
 export async function finishChange(
-  call: Call,
+  call: VerbCall,
   registry: RegistryClient,
   first: ConfigRollout,
-  toView: (rollout: ConfigRollout) => View,
+  toView: (rollout: ConfigRollout) => PrintView,
 ): Promise<void> {
   const tell = (lines: readonly string[]) =>
     call.io.err(lines.map((line) => `${printable(line)}\n`).join(''));
@@ -138,9 +138,9 @@ function describeSuccess({ state, readers, evidence, hidden }: ConfigRollout): s
 }
 
 async function printPlan(
-  { printer }: Call,
+  { printer }: VerbCall,
   { effects = [], moreEffects, layers }: ConfigRollout,
-  view: View,
+  view: PrintView,
 ): Promise<void> {
   if (printer.format !== 'simple') return printer.print(view);
 

@@ -1,4 +1,4 @@
-import { type Group, verb } from '../../parser/command.ts';
+import { type VerbGroup, verb } from '../../parser/command.ts';
 import {
   APPLY_FLAGS,
   DELETE_FLAGS,
@@ -17,7 +17,7 @@ const LIST_FORMATS = [...FORMATS, 'table'] as const;
 const EXIT_STATUS =
   'The exit status is 0 when every reader has the change, 6 if it was refused or rolled back, and 1 if it stands but a reader has not confirmed it.';
 
-export const CONFIG: Group = {
+export const CONFIG: VerbGroup = {
   name: 'config',
   summary: 'Shared configuration, whose changes the running programs check first',
   children: [

@@ -12,7 +12,7 @@ import {
   isNamespace,
   toBase64,
 } from '@muster/contract';
-import { Failure, refuseFile } from '../../process/failure.ts';
+import { CommandFailure, refuseFile } from '../../process/failure.ts';
 
 /** A server takes no larger request. */
 export const APPLY_BYTES_MAX = 32 * 1024 * 1024;
@@ -42,7 +42,7 @@ type FolderFile = {
   readonly file: string;
 };
 
-export type ConfigFolder = {
+type FolderContents = {
   /** They are sorted by their paths, and there may be none. */
   readonly files: readonly FolderFile[];
   /** The paths of the files such as `.env`, which were left out because they are hidden. */
@@ -51,19 +51,19 @@ export type ConfigFolder = {
 
 /**
  * Follows symbolic links. The files at the top belong to `ns`, and unless that is the default namespace there must be no others.
- * Throws a `Failure` that lists all that is wrong, except for mistakes in the texts, which the server finds.
+ * Throws a `CommandFailure` that lists all that is wrong, except for mistakes in the texts, which the server finds.
  * What `includes` leaves out is not read, and is never a problem.
  */
 export async function readConfigFolder(
   folder: string,
   ns = DEFAULT_NAMESPACE,
   includes: Walk['includes'] = () => true,
-): Promise<ConfigFolder> {
+): Promise<FolderContents> {
   const walk: Walk = { folder, includes, entries: [], skipped: [], problems: [], count: 0 };
   await collectPaths(walk, [], []).catch((error) => {
-    throw error instanceof Failure
+    throw error instanceof CommandFailure
       ? error
-      : new Failure(
+      : new CommandFailure(
           `cannot read the folder ${folder}: ${error.code === 'ENOTDIR' ? NO_FOLDER : error.message}`,
         );
   });

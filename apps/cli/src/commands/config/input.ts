@@ -10,8 +10,8 @@ import {
   getFormatOfContent,
   isConfigFormat,
 } from '@muster/contract';
-import type { Call } from '../../parser/command.ts';
-import { badArgs, Failure, refuseFile } from '../../process/failure.ts';
+import type { VerbCall } from '../../parser/command.ts';
+import { badArgs, CommandFailure, refuseFile } from '../../process/failure.ts';
 import type { SET_FLAGS } from './flags.ts';
 import { APPLY_BYTES_MAX } from './folder.ts';
 
@@ -26,7 +26,7 @@ export type Input = {
   readonly origin: string;
 };
 
-export async function readConfigInput({ args, flags, io }: Call<typeof SET_FLAGS>): Promise<Input> {
+export async function readConfigInput({ args, flags, io }: VerbCall<typeof SET_FLAGS>): Promise<Input> {
   const [name, given] = args;
   if (given !== undefined && flags.file !== '') throw badArgs('config set takes a text or --file, not both');
 
@@ -75,7 +75,7 @@ async function readBytes(stream: AsyncIterable<Buffer>, origin: string): Promise
       if (bytes > APPLY_BYTES_MAX) throw new Error('it is too large for a configuration');
     }
   } catch (error) {
-    throw new Failure(`cannot read ${origin}: ${(error as Error).message}`);
+    throw new CommandFailure(`cannot read ${origin}: ${(error as Error).message}`);
   }
   return Buffer.concat(chunks);
 }

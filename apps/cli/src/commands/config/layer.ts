@@ -3,17 +3,17 @@
 import { type ConfigSummary, isConfigName } from '@muster/contract';
 import { type ApiRequest, type ApiResponse, configs } from '@muster/sdk/admin';
 import { findProblem, type RegistryClient } from '../../client/registry.ts';
-import type { Call } from '../../parser/command.ts';
-import type { Layer, Scope } from '../../print/config-words.ts';
-import { badArgs, Failure } from '../../process/failure.ts';
+import type { VerbCall } from '../../parser/command.ts';
+import type { LayerScope, PrintedLayer } from '../../print/config-words.ts';
+import { badArgs, CommandFailure } from '../../process/failure.ts';
 import { readLane, readNamespace } from '../service/service.ts';
 
 const NAMES_SHOWN = 20;
 
-export const readScope = (call: Call): Scope => ({ ns: readNamespace(call), lane: readLane(call) });
+export const readScope = (call: VerbCall): LayerScope => ({ ns: readNamespace(call), lane: readLane(call) });
 
 /** Takes the name from the first of at most `argsMax` arguments. */
-export function readLayer(call: Call, verb: string, argsMax = 1): Layer {
+export function readLayer(call: VerbCall, verb: string, argsMax = 1): PrintedLayer {
   const [name] = call.args;
   if (call.args.length > argsMax)
     throw badArgs(`config ${verb} takes ${argsMax} arguments at most, got ${call.args.length}`);
@@ -36,7 +36,7 @@ export function parseVersion(text: string | undefined): number | undefined {
 /** Sends a request about a layer. If no configuration has its name, the failure lists those that exist. */
 export async function sendAbout<T>(
   registry: RegistryClient,
-  { name, ...scope }: Layer,
+  { name, ...scope }: PrintedLayer,
   request: ApiRequest<T>,
 ): Promise<ApiResponse<T>> {
   try {
@@ -47,7 +47,7 @@ export async function sendAbout<T>(
     const list = await registry.send(configs.list({ ...scope, limit: NAMES_SHOWN })).catch(() => undefined);
     const names = list?.body.configs.map((config) => config.name) ?? [];
     if (names.length === 0 || names.includes(name)) throw error;
-    throw new Failure(
+    throw new CommandFailure(
       `${(error as Error).message}; found ${names.join(', ')}${list?.body.next ? ' and more' : ''}`,
     );
   }
@@ -64,7 +64,7 @@ export function findBody<T>(registry: RegistryClient, request: ApiRequest<T>): P
 /** Reads all pages of the list. */
 export async function listConfigs(
   registry: RegistryClient,
-  options: Partial<Scope> & { readonly all?: boolean; readonly deleted?: true | undefined },
+  options: Partial<LayerScope> & { readonly all?: boolean; readonly deleted?: true | undefined },
 ): Promise<ConfigSummary[]> {
   const pages: (readonly ConfigSummary[])[] = [];
   let after: string | undefined;

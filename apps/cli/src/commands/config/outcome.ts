@@ -11,7 +11,7 @@ import {
   toRolloutExitStatus,
 } from '@muster/contract';
 import { count, describeCounts, describeReader, describeScope } from '../../print/config-words.ts';
-import { Exit, Failure } from '../../process/failure.ts';
+import { CommandFailure, Exit } from '../../process/failure.ts';
 
 const ENDINGS: Readonly<Partial<Record<ConfigRollout['state'], string>>> = {
   refused: 'was refused, so nothing has changed',
@@ -36,7 +36,7 @@ const REMEDIES: Readonly<Record<ConfigDrift['cause'], string>> = {
     "If you have removed a layer's file, run config delete. If another folder has the file, apply that with an --owner of its own",
 };
 
-/** Throws a `Failure` unless the change has reached `goal`, and all readers with it. */
+/** Throws a `CommandFailure` unless the change has reached `goal`, and all readers with it. */
 export function requireSuccess(rollout: ConfigRollout, goal?: 'rolled-back'): void {
   const status = toRolloutExitStatus(rollout, goal);
   if (status === Exit.SUCCESS) return;
@@ -47,7 +47,7 @@ export function requireSuccess(rollout: ConfigRollout, goal?: 'rolled-back'): vo
     ...(isChangeSound ? [] : [describeFailure(change, status, goal)]),
     ...(drift.length > 0 ? [describeDifferences(drift)] : []),
   ];
-  throw new Failure(paragraphs.join('\n'), status);
+  throw new CommandFailure(paragraphs.join('\n'), status);
 }
 
 function describeDifferences(drift: readonly ConfigDrift[]): string {

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ConfigRollout } from '@muster/contract';
 import type { RegistryClient } from '../../client/registry.ts';
-import type { Call } from '../../parser/command.ts';
+import type { VerbCall } from '../../parser/command.ts';
 import { describeCounts, describeOutcome } from '../../print/config-words.ts';
-import { errorText, type Failure } from '../../process/failure.ts';
+import { type CommandFailure, errorText } from '../../process/failure.ts';
 import { formatDifferences } from './differences.ts';
 import { requireSuccess } from './outcome.ts';
 import { followChange } from './progress.ts';
@@ -27,7 +27,7 @@ function end(change: Partial<ConfigRollout>, goal?: 'rolled-back'): [status: num
     requireSuccess({ ...PROMOTED, ...change }, goal);
     return [0];
   } catch (error) {
-    return [(error as Failure).exitCode, errorText(error)];
+    return [(error as CommandFailure).exitCode, errorText(error)];
   }
 }
 
@@ -116,7 +116,7 @@ test('a step is printed again only when there is something new to tell', async (
   const lines: string[] = [];
   const call = { io: { err: (line: string) => lines.push(line) } };
 
-  await followChange(call as unknown as Call, { poll } as unknown as RegistryClient, tryOn('e1'));
+  await followChange(call as unknown as VerbCall, { poll } as unknown as RegistryClient, tryOn('e1'));
   assert.deepEqual(lines, [
     'Trial, step 1 of 1, for 60 s: e1 of edge\n',
     'Trial, step 1 of 1, for 60 s: e2 of edge\n',

@@ -5,7 +5,7 @@ import type { ConfigChangedLayer, ConfigRollout, ConfigServiceTrial } from '@mus
 import { pollChange } from '@muster/sdk/config-change';
 import { foregroundClock } from '@muster/sdk/node-clock';
 import type { RegistryClient } from '../../client/registry.ts';
-import type { Call } from '../../parser/command.ts';
+import type { VerbCall } from '../../parser/command.ts';
 import { count, describeCounts, toScopeFlags } from '../../print/config-words.ts';
 import { errorText } from '../../process/failure.ts';
 
@@ -15,7 +15,7 @@ const NAMES_SHOWN = 5;
 
 /** Resolves with the change when it is done. */
 export async function followChange(
-  call: Call,
+  call: VerbCall,
   registry: RegistryClient,
   first: ConfigRollout,
 ): Promise<ConfigRollout> {

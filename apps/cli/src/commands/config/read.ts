@@ -10,16 +10,16 @@ import {
 } from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
 import { findProblem, type RegistryClient } from '../../client/registry.ts';
-import type { Call, Run } from '../../parser/command.ts';
+import type { RunVerb, VerbCall } from '../../parser/command.ts';
 import {
   count,
   describeAuthor,
   describeOutcome,
   formatScope,
-  type Layer,
+  type PrintedLayer,
   summarizeFields,
 } from '../../print/config-words.ts';
-import { listView, rowText, type View } from '../../print/printer.ts';
+import { listView, type PrintView, rowText } from '../../print/printer.ts';
 import { badArgs } from '../../process/failure.ts';
 import { inParallel } from '../../process/parallel.ts';
 import { openRegistry } from '../service/service.ts';
@@ -28,7 +28,7 @@ import { findBody, parseVersion, readLayer, sendAbout } from './layer.ts';
 
 const CONCURRENCY = 8;
 
-export const showConfig: Run<typeof GET_FLAGS> = async (call) => {
+export const showConfig: RunVerb<typeof GET_FLAGS> = async (call) => {
   const layer = readLayer(call, 'get', 2);
   const wanted = parseVersion(call.args[1]);
   const registry = await openRegistry(call);
@@ -44,11 +44,11 @@ export const showConfig: Run<typeof GET_FLAGS> = async (call) => {
 
 /** The origins are those of the current value, so an earlier version has none. */
 async function showSource(
-  call: Call,
+  call: VerbCall,
   registry: RegistryClient,
-  layer: Layer,
+  layer: PrintedLayer,
   wanted: number | undefined,
-): Promise<View> {
+): Promise<PrintView> {
   const origins =
     wanted === undefined ? (await sendAbout(registry, layer, configs.layers(layer))).body : undefined;
   if (origins && call.printer.format === 'simple') call.io.err(formatOrigins(origins));
@@ -74,13 +74,13 @@ function formatOrigins({ layers, values, more }: ConfigOrigins): string {
 }
 
 /** A pipe or a file gets the text byte for byte. A terminal gets no control characters. */
-function toOutput({ io }: Call, content: string | Uint8Array): string | Uint8Array {
+function toOutput({ io }: VerbCall, content: string | Uint8Array): string | Uint8Array {
   if (!io.outIsTerminal) return content;
   if (typeof content === 'string') return printableLines(content.replaceAll('\r\n', '\n'));
   return `A binary file of ${content.length} bytes. To get it, redirect the output to a file.\n`;
 }
 
-export const showHistory: Run<typeof LAYER_FLAGS> = async (call) => {
+export const showHistory: RunVerb<typeof LAYER_FLAGS> = async (call) => {
   const layer = readLayer(call, 'history');
   const registry = await openRegistry(call);
   const { versions } = (await sendAbout(registry, layer, configs.history(layer))).body;
@@ -118,7 +118,7 @@ function describeState({ state, current, reason }: ConfigVersion): string {
 }
 
 /** Returns the JSON of each version that has a value. A listing never shows that of a secret. */
-async function readTexts(registry: RegistryClient, layer: Layer, versions: readonly ConfigVersion[]) {
+async function readTexts(registry: RegistryClient, layer: PrintedLayer, versions: readonly ConfigVersion[]) {
   const texts = new Map<number, string | undefined>();
   const origins = await findBody(registry, configs.layers(layer));
   if (!origins || origins.secret) return texts;
@@ -135,7 +135,7 @@ async function readTexts(registry: RegistryClient, layer: Layer, versions: reado
   return texts;
 }
 
-export const showDiff: Run<typeof DIFF_FLAGS> = async (call) => {
+export const showDiff: RunVerb<typeof DIFF_FLAGS> = async (call) => {
   const layer = readLayer(call, 'diff', 3);
   const versions = call.args.slice(1).map(parseVersion);
   const named = [call.flags.from || undefined, call.flags.to || undefined];

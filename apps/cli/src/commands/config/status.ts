@@ -9,14 +9,14 @@ import type {
   ConfigVersion,
 } from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
-import type { Run } from '../../parser/command.ts';
+import type { RunVerb } from '../../parser/command.ts';
 import {
   describeAuthor,
   describeCounts,
   describeOutcome,
   describeScope,
   formatScope,
-  type Layer,
+  type PrintedLayer,
 } from '../../print/config-words.ts';
 import { listView } from '../../print/printer.ts';
 import { badArgs } from '../../process/failure.ts';
@@ -28,7 +28,7 @@ import { followChange } from './progress.ts';
 
 const READERS_MAX = 1000;
 
-export const showList: Run<typeof LIST_FLAGS> = async (call) => {
+export const showList: RunVerb<typeof LIST_FLAGS> = async (call) => {
   if (call.args.length > 0)
     throw badArgs('config list takes no arguments: config status shows one configuration');
 
@@ -61,7 +61,7 @@ export function toLayerRows({
   return [...cells.map((row) => [name, ...row, '', '']), [name, '(together)', '', '', '', ...whole]];
 }
 
-export const showStatus: Run<typeof STATUS_FLAGS> = async (call) => {
+export const showStatus: RunVerb<typeof STATUS_FLAGS> = async (call) => {
   const layer = readLayer(call, 'status', 2);
   const version = parseVersion(call.args[1]);
   const registry = await openRegistry(call);
@@ -87,7 +87,11 @@ export const showStatus: Run<typeof STATUS_FLAGS> = async (call) => {
   if (rollout && call.flags.wait) requireSuccess(rollout);
 };
 
-function summarize(layer: Layer, rollout: ConfigRollout | undefined, list: ConfigReaderList): string[] {
+function summarize(
+  layer: PrintedLayer,
+  rollout: ConfigRollout | undefined,
+  list: ConfigReaderList,
+): string[] {
   const { counts, more, unknown = [] } = list;
   return [
     ...(rollout ? [describeLatest(layer, rollout)] : []),
@@ -110,7 +114,7 @@ function describeUndoneWrite(
     : [];
 }
 
-function describeLatest({ name, ns, lane }: Layer, rollout: ConfigRollout): string {
+function describeLatest({ name, ns, lane }: PrintedLayer, rollout: ConfigRollout): string {
   const { layers, state, startedAt, reason, held } = rollout;
   const own = layers.find((layer) => layer.name === name && layer.ns === ns && layer.lane === lane);
   const change = `version ${own?.version} by ${describeAuthor(rollout)} at ${startedAt}`;

@@ -3,9 +3,9 @@
 import { printable } from '@muster/base';
 import type { ConfigChangedLayer, ConfigFieldEdit, ConfigRollout } from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
-import type { Call, Run } from '../../parser/command.ts';
-import { describeScope, type Layer, nameLayer } from '../../print/config-words.ts';
-import type { View } from '../../print/printer.ts';
+import type { RunVerb, VerbCall } from '../../parser/command.ts';
+import { describeScope, nameLayer, type PrintedLayer } from '../../print/config-words.ts';
+import type { PrintView } from '../../print/printer.ts';
 import { badArgs } from '../../process/failure.ts';
 import { openRegistry } from '../service/service.ts';
 import { finishChange, readChangeOptions, readTrialOptions, startChange } from './change.ts';
@@ -16,7 +16,7 @@ import { parseVersion, readLayer, sendAbout } from './layer.ts';
 /** A quoted name within a path may have an equals sign. */
 const ASSIGNMENT = /^((?:[^="]|"(?:[^"\\]|\\.)*")+)=(.*)$/s;
 
-export const setConfig: Run<typeof SET_FLAGS> = async (call) => {
+export const setConfig: RunVerb<typeof SET_FLAGS> = async (call) => {
   const layer = readLayer(call, 'set', 2);
   const options = { ...(await readTrialOptions(call)), ...readCondition(call) };
   const { text, format, origin } = await readConfigInput(call);
@@ -29,7 +29,7 @@ export const setConfig: Run<typeof SET_FLAGS> = async (call) => {
   await finishChange(call, registry, first, (rollout) => toLayerView(layer, rollout));
 };
 
-export const patchConfig: Run<typeof PATCH_FLAGS> = async (call) => {
+export const patchConfig: RunVerb<typeof PATCH_FLAGS> = async (call) => {
   const layer = readLayer(call, 'patch', Number.POSITIVE_INFINITY);
   const options = { ...(await readTrialOptions(call)), ...readCondition(call) };
   const edits = [...call.args.slice(1).map(parseAssignment), ...call.flags.remove.map((path) => ({ path }))];
@@ -55,7 +55,7 @@ function parseAssignment(text: string, at: number): ConfigFieldEdit {
   return { path, value };
 }
 
-export const deleteConfig: Run<typeof DELETE_FLAGS> = async (call) => {
+export const deleteConfig: RunVerb<typeof DELETE_FLAGS> = async (call) => {
   const layer = readLayer(call, 'delete');
   const purge = call.flags.purge || undefined;
   const options = { ...(await readTrialOptions(call)), ...readCondition(call), purge };
@@ -65,7 +65,7 @@ export const deleteConfig: Run<typeof DELETE_FLAGS> = async (call) => {
   await finishChange(call, registry, first, (rollout) => toLayerView(layer, rollout));
 };
 
-export const rollBackConfig: Run<typeof ROLLBACK_FLAGS> = async (call) => {
+export const rollBackConfig: RunVerb<typeof ROLLBACK_FLAGS> = async (call) => {
   const layer = readLayer(call, 'rollback', 2);
   const version = parseVersion(call.args[1]);
   const options = { ...(await readChangeOptions(call)), ...readCondition(call), version };
@@ -75,16 +75,19 @@ export const rollBackConfig: Run<typeof ROLLBACK_FLAGS> = async (call) => {
   await finishChange(call, registry, first, (rollout) => toLayerView(layer, rollout));
 };
 
-function readCondition({ flags }: Call<typeof ROLLBACK_FLAGS>): { readonly ifVersion: number | undefined } {
+function readCondition({ flags }: VerbCall<typeof ROLLBACK_FLAGS>): {
+  readonly ifVersion: number | undefined;
+} {
   const ifVersion = flags['if-version'];
   if (ifVersion !== undefined && ifVersion < 0)
     throw badArgs(`--if-version ${ifVersion}: expected a version, or 0 for a layer that does not exist`);
   return { ifVersion };
 }
 
-const isSameLayer = (a: Layer, b: Layer): boolean => a.name === b.name && a.ns === b.ns && a.lane === b.lane;
+const isSameLayer = (a: PrintedLayer, b: PrintedLayer): boolean =>
+  a.name === b.name && a.ns === b.ns && a.lane === b.lane;
 
-function toLayerView(layer: Layer, rollout: ConfigRollout): View {
+function toLayerView(layer: PrintedLayer, rollout: ConfigRollout): PrintView {
   const own = rollout.layers.find((changed) => isSameLayer(changed, layer));
   const made = rollout.state === 'promoted' ? own : undefined;
 

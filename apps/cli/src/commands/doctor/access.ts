@@ -4,13 +4,13 @@ import { readInput } from '../../process/input-file.ts';
 import { parseAccessFile } from '../access/access-file.ts';
 import { readState } from '../access/apply.ts';
 import { planAccess } from '../access/plan.ts';
-import { type Check, findClient } from './survey.ts';
+import { type DoctorCheck, findClient } from './survey.ts';
 
 /** An installed cluster has these users before any file is applied. */
 const FOUNDERS = [ROOT, 'admin'];
 
 /** Compares the store with `--access-file`. A comparison that was asked for and cannot be made is an error. */
-export const checkAccess: Check = async (survey) => {
+export const checkAccess: DoctorCheck = async (survey) => {
   const { flags, io, signal } = survey.call;
   const path = flags['access-file'];
   const client = findClient(survey);

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { orElse } from '@muster/base';
 import { parseEndpoint } from '@muster/etcd-client/endpoint';
 import { checkHost } from '@muster/http-server/host-check';
-import type { Check, Endpoint, Remark, Survey } from './survey.ts';
+import type { DoctorCheck, Remark, Survey, SurveyedEndpoint } from './survey.ts';
 
 const PEM = /-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g;
 const DATE_ERRORS = ['CERT_HAS_EXPIRED', 'CERT_NOT_YET_VALID'];
@@ -15,7 +15,7 @@ export function parseCertificates(pem: string | Buffer = ''): X509Certificate[] 
   return (String(pem).match(PEM) ?? []).flatMap((block) => orElse(() => [new X509Certificate(block)], []));
 }
 
-export const checkCertificates: Check = (survey) => {
+export const checkCertificates: DoctorCheck = (survey) => {
   const { endpoints, members, tls, failure } = survey;
   const ports: Shown[] = [
     ...endpoints.map(({ url, probe }) => ({ url, chain: probe.chain, flag: '--cert-file' })),
@@ -42,7 +42,7 @@ export const checkCertificates: Check = (survey) => {
 };
 
 /** Whether this check reports why an endpoint cannot be used, so that it does not count as unreachable too. */
-export function isCertificateAtFault({ tls }: Survey, { url, probe }: Endpoint): boolean {
+export function isCertificateAtFault({ tls }: Survey, { url, probe }: SurveyedEndpoint): boolean {
   const isDistrusted = probe.verifyError !== undefined || !isNamed(url, probe.chain);
   return probe.outcome === 'refused' || (isDistrusted && !tls?.insecureSkipVerify);
 }
@@ -110,7 +110,7 @@ function checkClients({ endpoints, tls, call }: Survey): Remark[] {
 }
 
 /** Whether a server takes clients' certificates, and has not said which. An earlier release does not tell when it has none. */
-function hidesClients({ metrics }: Endpoint): boolean {
+function hidesClients({ metrics }: SurveyedEndpoint): boolean {
   const series = [...(metrics?.keys() ?? [])].join('\n');
   const hasTold = metrics?.has('muster_certificate_clients') || series.includes('client",subject=');
   return series.includes('port="client",kind="authority"') && !hasTold;
@@ -130,7 +130,7 @@ function checkName({ url, chain, flag }: Shown): Remark[] {
   return [{ problem, remedy }];
 }
 
-function checkTrust({ tls, call }: Survey, { url, probe, status }: Endpoint): Remark[] {
+function checkTrust({ tls, call }: Survey, { url, probe, status }: SurveyedEndpoint): Remark[] {
   const { chain, verifyError, outcome } = probe;
   if (verifyError && !DATE_ERRORS.includes(verifyError) && !tls?.insecureSkipVerify) {
     const issuer = describeName(chain.at(-1)?.issuer);

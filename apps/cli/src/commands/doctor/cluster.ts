@@ -5,16 +5,16 @@ import { errorText } from '../../process/failure.ts';
 import { isCertificateAtFault, parseCertificates } from './certificates.ts';
 import {
   ask,
-  type Check,
-  type Endpoint,
+  type DoctorCheck,
   findClient,
   isGateway,
   isLeaderless,
   isOutage,
   lacksMajority,
-  type Member,
   type Remark,
   type Survey,
+  type SurveyedEndpoint,
+  type SurveyedMember,
 } from './survey.ts';
 
 const DAY_MS = 86_400_000;
@@ -26,28 +26,28 @@ const BACKUP = 'muster_last_backup_timestamp_seconds';
 
 const noteUnlisted = ({ failure }: Survey): Remark[] =>
   failure ? [{ reason: 'The members are unknown.' }] : [];
-const readMetric = ({ endpoint }: Member, name: string) => endpoint?.metrics?.get(name);
+const readMetric = ({ endpoint }: SurveyedMember, name: string) => endpoint?.metrics?.get(name);
 
 type Build = { readonly member: string; readonly version: string; readonly commit: string };
 
 export const formatBuild = ({ version, commit }: Build): string => `${version} (${commit})`;
 
 /** Returns a member's version and commit, or nothing if its metrics lack them, as etcd's do. */
-export function readBuild({ name, endpoint }: Member): Build[] {
+export function readBuild({ name, endpoint }: SurveyedMember): Build[] {
   const names = [...(endpoint?.metrics?.keys() ?? [])].join('\n');
   const [, version, commit] = /^muster_build_info\{version="(.+)",commit="(.+)"\}$/m.exec(names) ?? [];
   return version && commit ? [{ member: name, version, commit }] : [];
 }
 
 /** Runs `check` on each member whose metrics could be read, and notes the others. */
-function checkMetrics(survey: Survey, check: (member: Member) => Remark[]): Remark[] {
+function checkMetrics(survey: Survey, check: (member: SurveyedMember) => Remark[]): Remark[] {
   const remarks = survey.members.flatMap((member) =>
     member.endpoint?.metrics ? check(member) : { reason: `The metrics of ${member.name} could not be read.` },
   );
   return [...remarks, ...noteUnlisted(survey)];
 }
 
-export const checkMembers: Check = (survey) => {
+export const checkMembers: DoctorCheck = (survey) => {
   const { members, endpoints } = survey;
   const remarks = endpoints.flatMap((endpoint) => checkEndpoint(survey, endpoint));
   for (const { name, info } of members.filter((member) => member.advertised.length === 0)) {
@@ -80,13 +80,13 @@ export const checkMembers: Check = (survey) => {
   return [...remarks, ...noteUnlisted(survey)];
 };
 
-function adviseRecovery(survivors: readonly Member[]): string {
-  const getIndex = ({ endpoint }: Member) => endpoint?.status?.raftIndex ?? 0;
+function adviseRecovery(survivors: readonly SurveyedMember[]): string {
+  const getIndex = ({ endpoint }: SurveyedMember) => endpoint?.status?.raftIndex ?? 0;
   const newest = survivors.reduce((best, member) => (getIndex(member) > getIndex(best) ? member : best));
   return ` If most are gone for good, keep the data of ${newest.name}: run 'sudo musterd cluster recover' on its host, or start it once with --force-new-cluster.`;
 }
 
-function checkEndpoint(survey: Survey, endpoint: Endpoint): Remark[] {
+function checkEndpoint(survey: Survey, endpoint: SurveyedEndpoint): Remark[] {
   const { url, probe, status, metrics, error } = endpoint;
   const { name, info } = survey.members.find(({ advertised }) => advertised.includes(endpoint)) ?? {};
   if (isGateway(endpoint)) return [{ reason: `${url} is a gateway, not a member.` }];
@@ -117,7 +117,7 @@ function checkEndpoint(survey: Survey, endpoint: Endpoint): Remark[] {
 }
 
 /** A member's status has the cluster's alarms, and the trouble of its own disk. */
-export const checkAlarms: Check = (survey) => {
+export const checkAlarms: DoctorCheck = (survey) => {
   const { members } = survey;
   const errors = members.flatMap(({ endpoint }) => endpoint?.status?.errors ?? []);
   const silent = members.filter(({ endpoint }) => !endpoint?.status);
@@ -143,7 +143,7 @@ export const checkAlarms: Check = (survey) => {
   ];
 };
 
-export const checkPeerPorts: Check = (survey) => {
+export const checkPeerPorts: DoctorCheck = (survey) => {
   const [own] = parseCertificates(survey.tls?.cert);
   const ports = survey.members.flatMap(({ peerPorts }) => peerPorts);
   const isPeer = ports.some(({ asClient }) => own && asClient?.chain[0]?.raw.equals(own.raw));
@@ -172,7 +172,7 @@ export const checkPeerPorts: Check = (survey) => {
 /** Only a cluster with users refuses a call for these reasons. */
 const LOGIN_ERRORS = ['USER_EMPTY', 'PERMISSION_DENIED', 'AUTH_FAILED', 'AUTH_NO_PASSWORD_USER'];
 
-export const checkUsers: Check = async (survey) => {
+export const checkUsers: DoctorCheck = async (survey) => {
   const client = findClient(survey);
   if (!client) return [{ reason: 'No member could be asked.' }];
   let answer = await ask(survey.call, client, (api, options) => api.authStatus(options));
@@ -191,7 +191,7 @@ export const checkUsers: Check = async (survey) => {
   return [{ problem: 'Users are off, so every client can read and write everything.', remedy }];
 };
 
-export const checkCompaction: Check = (survey) => {
+export const checkCompaction: DoctorCheck = (survey) => {
   const isSetAnywhere = survey.members.some((member) => readMetric(member, 'muster_auto_compaction_enabled'));
   const remedy =
     'Start every member of Muster without --auto-compaction-retention=0, and every one of etcd with a retention such as 1h.';
@@ -214,7 +214,7 @@ export const checkCompaction: Check = (survey) => {
 };
 
 /** One member's backup has the whole store. */
-export const checkBackups: Check = (survey) => {
+export const checkBackups: DoctorCheck = (survey) => {
   const newestMs = 1000 * Math.max(0, ...survey.members.map((member) => readMetric(member, BACKUP) ?? 0));
   if (newestMs > 0 && Date.now() - newestMs <= survey.call.flags['max-backup-age'].ms) return [];
   const unknown = checkMetrics(survey, (member) =>
@@ -229,7 +229,7 @@ export const checkBackups: Check = (survey) => {
   return [{ problem, remedy }];
 };
 
-export const checkDisks: Check = (survey) =>
+export const checkDisks: DoctorCheck = (survey) =>
   checkMetrics(survey, (member) => {
     // The histogram's bounds are the powers of two in milliseconds.
     const boundMs =

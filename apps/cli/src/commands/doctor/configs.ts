@@ -18,14 +18,14 @@ import { servicesPrefix, toLaneNamespace } from '@muster/services';
 import type { EtcdClient } from '../../client/connect.ts';
 import { prefixRange } from '../../client/key-range.ts';
 import type { RegistryClient } from '../../client/registry.ts';
-import { describeReader, type Layer, toScopeFlags } from '../../print/config-words.ts';
+import { describeReader, type PrintedLayer, toScopeFlags } from '../../print/config-words.ts';
 import { errorText } from '../../process/failure.ts';
 import { readState } from '../access/apply.ts';
 import { listConfigs } from '../config/layer.ts';
 import { checkNewerValues } from './newer-values.ts';
 import { checkPlainKeys } from './plain-keys.ts';
 import { checkSecretsKeys } from './secrets-keys.ts';
-import { ask, type Check, findClient, type Remark, type Survey } from './survey.ts';
+import { ask, type DoctorCheck, findClient, type Remark, type Survey } from './survey.ts';
 
 /** Each kind of finding names at most this many configurations or services. */
 const FINDINGS_MAX = 20;
@@ -50,7 +50,7 @@ const TROUBLES = {
 } as const;
 const STATES = Object.keys(TROUBLES) as (keyof typeof TROUBLES)[];
 
-export const checkConfigs: Check = async (survey) => {
+export const checkConfigs: DoctorCheck = async (survey) => {
   const client = findClient(survey);
   if (!client) return [{ reason: 'No member answers.' }];
 
@@ -112,7 +112,7 @@ async function describeReaders(registry: RegistryClient, summary: ConfigSummary)
 }
 
 /** Returns the topmost layer that a reader gets. */
-function findTopLayer({ name, layers }: ConfigSummary, reader: ConfigReader | undefined): Layer {
+function findTopLayer({ name, layers }: ConfigSummary, reader: ConfigReader | undefined): PrintedLayer {
   const own = layers.filter(({ ns }) => ns === reader?.ns);
   const top = own.find(({ lane }) => lane === reader?.lane) ?? own.find(({ lane }) => lane === undefined);
   return top ?? { name, ns: DEFAULT_NAMESPACE };
@@ -158,7 +158,7 @@ function listUnreadable(
   if (isRecent) return [];
 
   const own = splitServiceName(service);
-  const isNeeded = ({ ns, lane }: Layer) => {
+  const isNeeded = ({ ns, lane }: PrintedLayer) => {
     const namespace = toLaneNamespace(ns, lane);
     return namespace !== DEFAULT_NAMESPACE && ns === own.ns && types.has(servicesPrefix(namespace, own.name));
   };

@@ -1,7 +1,7 @@
 import { printable } from '@muster/base';
-import type { Run } from '../../parser/command.ts';
-import type { View } from '../../print/printer.ts';
-import { badArgs, Exit, Failure } from '../../process/failure.ts';
+import type { RunVerb } from '../../parser/command.ts';
+import type { PrintView } from '../../print/printer.ts';
+import { badArgs, CommandFailure, Exit } from '../../process/failure.ts';
 import { checkAccess } from './access.ts';
 import { checkCertificates } from './certificates.ts';
 import {
@@ -18,9 +18,9 @@ import {
 import { checkConfigs } from './configs.ts';
 import type { DOCTOR_FLAGS } from './flags.ts';
 import { checkInstances } from './instances.ts';
-import { type Check, lacksMajority, type Remark, type Survey, surveyCluster } from './survey.ts';
+import { type DoctorCheck, lacksMajority, type Remark, type Survey, surveyCluster } from './survey.ts';
 
-const CHECKS: Readonly<Record<string, Check>> = {
+const CHECKS: Readonly<Record<string, DoctorCheck>> = {
   members: checkMembers,
   alarms: checkAlarms,
   certificates: checkCertificates,
@@ -38,7 +38,7 @@ const MAJORITY_CHECKS = ['users', 'instances', 'configs'];
 
 type Result = { readonly check: string; readonly remarks: readonly Remark[] };
 
-export const runDoctor: Run<typeof DOCTOR_FLAGS> = async (call) => {
+export const runDoctor: RunVerb<typeof DOCTOR_FLAGS> = async (call) => {
   if (call.args.length > 0) throw badArgs('doctor takes no arguments: name the cluster with --endpoints');
   const survey = await surveyCluster(call);
   const results = await Promise.all(
@@ -58,8 +58,8 @@ export const runDoctor: Run<typeof DOCTOR_FLAGS> = async (call) => {
     ({ status, metrics, probe }) =>
       status || metrics || probe.chain.length > 0 || probe.outcome === 'refused',
   );
-  if (isFound && isAnyUp) throw new Failure('', Exit.ERROR);
-  if (survey.failure) throw new Failure(`the cluster could not be examined: ${survey.failure}`);
+  if (isFound && isAnyUp) throw new CommandFailure('', Exit.ERROR);
+  if (survey.failure) throw new CommandFailure(`the cluster could not be examined: ${survey.failure}`);
 };
 
 function explainOmission(survey: Survey, check: string): string | undefined {
@@ -70,7 +70,7 @@ function explainOmission(survey: Survey, check: string): string | undefined {
   return undefined;
 }
 
-function buildReport({ members }: Survey, results: readonly Result[]): View {
+function buildReport({ members }: Survey, results: readonly Result[]): PrintView {
   const versions = members.flatMap(readBuild);
   const all = results.flatMap(({ check, remarks }) => remarks.map((remark) => ({ check, ...remark })));
   const problems = all.filter((remark) => 'problem' in remark);

@@ -8,7 +8,7 @@ import { prefixRange } from '../../client/key-range.ts';
 import { callTimeoutMs } from '../../flags/globals.ts';
 import { errorText } from '../../process/failure.ts';
 import { inParallel } from '../../process/parallel.ts';
-import { ask, type Check, findClient, type Remark, type Survey } from './survey.ts';
+import { ask, type DoctorCheck, findClient, type Remark, type Survey } from './survey.ts';
 
 const ADDRESSES_MAX = 1000;
 const CONCURRENCY = 64;
@@ -29,7 +29,7 @@ type Target = {
   readonly mustListen: boolean;
 };
 
-export const checkInstances: Check = async (survey) => {
+export const checkInstances: DoctorCheck = async (survey) => {
   const { targets, notes } = await readTargets(survey);
   const urls = survey.members.flatMap(({ info }) => [...(info?.peerUrls ?? []), ...(info?.clientUrls ?? [])]);
   const isOneMachine = [...urls, ...survey.endpoints.map(({ url }) => url)].every(isLocal);

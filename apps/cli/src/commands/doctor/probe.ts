@@ -6,7 +6,7 @@ import type { ClientTls } from '@muster/etcd-client';
 import { parseEndpoint } from '@muster/etcd-client/endpoint';
 import { tlsReason } from '@muster/http-server/tls-alerts';
 
-export type Probe = {
+export type ConnectionProbe = {
   /** A port that ends the connection without an answer has `refused` it if TLS got as far as the client's certificate. */
   outcome: 'answered' | 'refused' | 'closed' | 'unreachable';
   /** Why there was no answer. */
@@ -22,7 +22,11 @@ export type Probe = {
  * Whatever is sent back means admission: client ports and etcd's peer port answer the request, and Muster's peer port
  * says that it is malformed.
  */
-export function probePort(url: string, tls: ClientTls | undefined, timeoutMs: number): Promise<Probe> {
+export function probePort(
+  url: string,
+  tls: ClientTls | undefined,
+  timeoutMs: number,
+): Promise<ConnectionProbe> {
   const { host = '', target, secure } = parseEndpoint(url);
   const address = host
     ? { host, port: Number(target.split(':').at(-1)) }
@@ -36,9 +40,9 @@ export function probePort(url: string, tls: ClientTls | undefined, timeoutMs: nu
         checkServerIdentity: () => undefined,
       })
     : connect(address);
-  const shown: Pick<Probe, 'chain' | 'verifyError'> = { chain: [] };
+  const shown: Pick<ConnectionProbe, 'chain' | 'verifyError'> = { chain: [] };
   return new Promise((resolve) => {
-    const end = (outcome: Probe['outcome'], detail: string) => {
+    const end = (outcome: ConnectionProbe['outcome'], detail: string) => {
       clearTimeout(timer);
       socket.destroy();
       // In TLS 1.2 an alert can end the handshake before the server's certificate is available.
@@ -47,7 +51,7 @@ export function probePort(url: string, tls: ClientTls | undefined, timeoutMs: nu
       resolve({ outcome: isRefused ? 'refused' : outcome, detail, ...shown });
     };
     const timer = setTimeout(end, timeoutMs, 'unreachable', `no answer within ${timeoutMs} ms`);
-    let failure: Probe['outcome'] = 'unreachable';
+    let failure: ConnectionProbe['outcome'] = 'unreachable';
     socket.on('connect', () => (failure = 'closed'));
     socket.on('secureConnect', () => {
       const { authorized, authorizationError } = socket as TLSSocket;

@@ -4,27 +4,27 @@ import { idText, trustListed, withDefaultHost } from '@muster/base';
 import { isLocal, KvError } from '@muster/contract';
 import { fetchMetrics } from '@muster/daemon/http-client';
 import type { ClientTls } from '@muster/etcd-client';
-import type { CallOptions, EtcdApi, MemberInfo } from '@muster/kv';
+import type { EtcdApi, EtcdCallOptions, MemberInfo } from '@muster/kv';
 import { type EtcdClient, loadTls, parseAddress } from '../../client/connect.ts';
 import { callTimeoutMs } from '../../flags/globals.ts';
-import type { Call } from '../../parser/command.ts';
+import type { VerbCall } from '../../parser/command.ts';
 import { errorText } from '../../process/failure.ts';
 import type { DOCTOR_FLAGS } from './flags.ts';
-import { type Probe, probePort } from './probe.ts';
+import { type ConnectionProbe, probePort } from './probe.ts';
 
-type DoctorCall = Call<typeof DOCTOR_FLAGS>;
+type DoctorCall = VerbCall<typeof DOCTOR_FLAGS>;
 
 /** A finding, the reason why something was not checked, or a note on what may be intended. A check that has only notes has passed. */
 export type Remark =
   | { readonly problem: string; readonly remedy: string }
   | { readonly reason: string }
   | { readonly note: string };
-export type Check = (survey: Survey) => readonly Remark[] | Promise<readonly Remark[]>;
+export type DoctorCheck = (survey: Survey) => readonly Remark[] | Promise<readonly Remark[]>;
 
 /** What a client URL has answered. A call that has failed leaves its error. */
-export type Endpoint = {
+export type SurveyedEndpoint = {
   readonly url: string;
-  readonly probe: Probe;
+  readonly probe: ConnectionProbe;
   readonly client: EtcdClient;
   readonly metrics?: ReadonlyMap<string, number> | undefined;
   readonly status?: Awaited<ReturnType<EtcdApi['status']>> | undefined;
@@ -35,18 +35,18 @@ export type Endpoint = {
 /** A peer URL's answers to a caller without a certificate, and to one with this program's. */
 type PeerPort = {
   readonly url: string;
-  readonly anonymous: Probe;
-  readonly asClient: Probe | undefined;
+  readonly anonymous: ConnectionProbe;
+  readonly asClient: ConnectionProbe | undefined;
 };
 
-export type Member = {
+export type SurveyedMember = {
   readonly name: string;
   /** This is missing if the members could not be listed, so that a given endpoint stands for a member. */
   readonly info?: MemberInfo;
   /** The client URLs that were tried. */
-  readonly advertised: readonly Endpoint[];
+  readonly advertised: readonly SurveyedEndpoint[];
   /** Where it has answered, which may be a given endpoint instead. */
-  readonly endpoint: Endpoint | undefined;
+  readonly endpoint: SurveyedEndpoint | undefined;
   readonly peerPorts: readonly PeerPort[];
 };
 
@@ -54,20 +54,21 @@ export type Survey = {
   readonly call: DoctorCall;
   readonly tls: ClientTls | undefined;
   /** The given endpoints, and those that members advertise. */
-  readonly endpoints: readonly Endpoint[];
-  readonly members: readonly Member[];
+  readonly endpoints: readonly SurveyedEndpoint[];
+  readonly members: readonly SurveyedMember[];
   /** Why the members could not be listed. */
   readonly failure: string | undefined;
 };
 
-export const isGateway = ({ metrics }: Endpoint) => metrics?.has('muster_gateway_connections') === true;
+export const isGateway = ({ metrics }: SurveyedEndpoint) =>
+  metrics?.has('muster_gateway_connections') === true;
 export const isOutage = ({ code }: KvError) => code === 'UNAVAILABLE' || code === 'DEADLINE';
 
 /** Makes one call. Unlike the call's own deadline, the limit also covers the login before it. */
 export async function ask<T>(
   { signal, globals }: DoctorCall,
   { api, options }: EtcdClient,
-  send: (api: EtcdApi, options: CallOptions) => Promise<T>,
+  send: (api: EtcdApi, options: EtcdCallOptions) => Promise<T>,
 ): Promise<T | KvError> {
   const late = setTimeout(callTimeoutMs(globals['command-timeout']), new KvError('DEADLINE'), { ref: false });
   return Promise.race([send(api, options(signal)).catch((error) => KvError.from(error)), late]);
@@ -77,17 +78,17 @@ export async function surveyCluster(call: DoctorCall): Promise<Survey> {
   const spec = await call.spec();
   const tls = await loadTls(spec);
   const timeoutMs = callTimeoutMs(call.globals['command-timeout']);
-  const visits = new Map<string, Promise<Endpoint>>();
+  const visits = new Map<string, Promise<SurveyedEndpoint>>();
   const visit = (url: string) => {
     if (!visits.has(url)) visits.set(url, visitEndpoint(call, tls, url));
-    return visits.get(url) as Promise<Endpoint>;
+    return visits.get(url) as Promise<SurveyedEndpoint>;
   };
   const urls = spec.endpoints.map((endpoint) => parseAddress(endpoint, spec).replace(/\/$/, ''));
   // The first list is used, so that a member that hangs does not hold up the visits to the others.
   const first = Promise.any(
     urls.map(visit).map(async (visited) => ((await visited).members ? visited : Promise.reject())),
   );
-  const { members: listed = [], client } = await first.catch(() => ({}) as Partial<Endpoint>);
+  const { members: listed = [], client } = await first.catch(() => ({}) as Partial<SurveyedEndpoint>);
   // From another machine, a loopback address does not lead to the member that has it.
   const selectUrls = (own: readonly string[]) =>
     own.every(isLocal) && urls.some(isLocal) ? own : own.filter((url) => !isLocal(url));
@@ -108,7 +109,7 @@ export async function surveyCluster(call: DoctorCall): Promise<Survey> {
     }),
   );
   const endpoints = await Promise.all(visits.values());
-  const members: Member[] = found.map((member) => ({
+  const members: SurveyedMember[] = found.map((member) => ({
     ...member,
     endpoint: [...member.advertised, ...endpoints].find(
       (candidate) => candidate.status?.header.memberId === member.info.id,
@@ -152,7 +153,7 @@ async function visitEndpoint(call: DoctorCall, tls: ClientTls | undefined, url: 
   };
 }
 
-function explainFailure(endpoints: readonly Endpoint[]): string {
+function explainFailure(endpoints: readonly SurveyedEndpoint[]): string {
   const gateway = endpoints.find(isGateway);
   if (gateway) return `${gateway.url} is a gateway: name the members behind it in --endpoints`;
   const error = endpoints.find(({ error, metrics }) => error && (metrics || !isOutage(error)))?.error;
@@ -170,7 +171,7 @@ export function findClient({ endpoints }: Survey): EtcdClient | undefined {
   return (answering.find(({ status }) => status?.leader && !status.isLearner) ?? answering[0])?.client;
 }
 
-export const isLeaderless = ({ endpoint }: Member): boolean =>
+export const isLeaderless = ({ endpoint }: SurveyedMember): boolean =>
   Number(endpoint?.status?.leader ?? endpoint?.metrics?.get('etcd_server_has_leader')) === 0;
 
 /** Whether no voter that answers has a leader. Then nothing can be written, and no member can be added or removed. */

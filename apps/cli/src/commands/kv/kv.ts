@@ -14,15 +14,15 @@ import type { EtcdClient } from '../../client/connect.ts';
 import { parseKeyRange } from '../../client/key-range.ts';
 import type { FlagValues } from '../../flags/flag.ts';
 import { parseDecimal, parseLeaseId } from '../../flags/numbers.ts';
-import type { Call, Run } from '../../parser/command.ts';
+import type { RunVerb, VerbCall } from '../../parser/command.ts';
 import { deleteView, getView, putView } from '../../print/kv-views.ts';
-import { badArgs, Exit, Failure, onlyArg } from '../../process/failure.ts';
+import { badArgs, CommandFailure, Exit, onlyArg } from '../../process/failure.ts';
 import type { COMPACTION_FLAGS, DEL_FLAGS, GET_FLAGS, PUT_FLAGS } from './flags.ts';
 import { refuseRegistryDeletion } from './registry-guard.ts';
 
 const PUT_ARGS = 'put command needs 1 argument and input from stdin or 2 arguments';
 
-export const put: Run<typeof PUT_FLAGS> = async (call) => {
+export const put: RunVerb<typeof PUT_FLAGS> = async (call) => {
   const { args, flags } = call;
   const request =
     args.length === 1 && !flags['ignore-value']
@@ -63,7 +63,7 @@ function asBytes(value: string | Uint8Array): Uint8Array {
   return typeof value === 'string' ? rawBytes(value) : value;
 }
 
-export const get: Run<typeof GET_FLAGS> = async (call) => {
+export const get: RunVerb<typeof GET_FLAGS> = async (call) => {
   const { flags } = call;
   const request = getRequest(call.args, flags);
   if (flags['print-value-only'] && call.printer.format !== 'simple') {
@@ -81,7 +81,7 @@ export const get: Run<typeof GET_FLAGS> = async (call) => {
 
 /** The simple format prints each part as it arrives. The others need the last part's header first. */
 async function printParts(
-  { printer }: Pick<Call, 'printer'>,
+  { printer }: Pick<VerbCall, 'printer'>,
   parts: ReturnType<EtcdClient['rangeStream']>,
   style: Parameters<typeof getView>[1],
 ): Promise<void> {
@@ -123,7 +123,7 @@ export function getRequest(args: readonly string[], flags: FlagValues<typeof GET
 function isSerializable(consistency: string): boolean {
   if (consistency === 's') return true;
   if (consistency === 'l') return false;
-  throw new Failure(`unknown consistency flag ${JSON.stringify(consistency)}`, Exit.BAD_FEATURE);
+  throw new CommandFailure(`unknown consistency flag ${JSON.stringify(consistency)}`, Exit.BAD_FEATURE);
 }
 
 const ORDERS: ReadonlyMap<string, SortOrder> = new Map([
@@ -143,14 +143,14 @@ const TARGETS: ReadonlyMap<string, SortTarget> = new Map([
 /** A target without an order sorts ascending; keys ascending is how they come anyway. */
 function parseSort(order: string, by: string): Pick<RangeRequest, 'sortOrder' | 'sortTarget'> {
   const sortOrder = ORDERS.get(order.toUpperCase());
-  if (!sortOrder) throw new Failure(`bad sort order ${order}`, Exit.BAD_FEATURE);
+  if (!sortOrder) throw new CommandFailure(`bad sort order ${order}`, Exit.BAD_FEATURE);
   const sortTarget = TARGETS.get(by.toUpperCase());
-  if (!sortTarget) throw new Failure(`bad sort target ${by}`, Exit.BAD_FEATURE);
+  if (!sortTarget) throw new CommandFailure(`bad sort target ${by}`, Exit.BAD_FEATURE);
   if (sortTarget === 'key') return sortOrder === 'descend' ? { sortOrder, sortTarget } : {};
   return { sortOrder: sortOrder === 'none' ? 'ascend' : sortOrder, sortTarget };
 }
 
-export const del: Run<typeof DEL_FLAGS> = async (call) => {
+export const del: RunVerb<typeof DEL_FLAGS> = async (call) => {
   const request = deleteRequest(call.args, call.flags);
   if (!call.flags.all) await refuseRegistryDeletion(call, [request]);
   await call.printer.print(deleteView(await call.send((api, options) => api.deleteRange(request, options))));
@@ -167,9 +167,9 @@ export function deleteRequest(
   return { ...parseKeyRange(args, flags), ...(flags['prev-kv'] && { prevKv: true }) };
 }
 
-export const compaction: Run<typeof COMPACTION_FLAGS> = async (call) => {
+export const compaction: RunVerb<typeof COMPACTION_FLAGS> = async (call) => {
   const text = onlyArg(call.args, 'compaction command needs 1 argument');
-  const revision = parseDecimal(text, (reason) => new Failure(reason));
+  const revision = parseDecimal(text, (reason) => new CommandFailure(reason));
   const { api, options } = await call.connect();
   // A physical compaction can take long, so it has no timeout.
   const bounds = call.flags.physical ? { signal: call.signal } : options(call.signal);

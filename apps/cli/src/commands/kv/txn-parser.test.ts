@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { rawBytes } from '@muster/base';
-import { Failure } from '../../process/failure.ts';
+import { CommandFailure } from '../../process/failure.ts';
 import { parseCompare, parseOperation, splitWords } from './txn-parser.ts';
 
 const key = rawBytes('k');
@@ -37,7 +37,7 @@ test('comparisons that are none say why, with exit code 3', () => {
   ] as const) {
     assert.throws(
       () => parseCompare(line),
-      (error) => error instanceof Failure && error.message === message && error.exitCode === 3,
+      (error) => error instanceof CommandFailure && error.message === message && error.exitCode === 3,
       line,
     );
   }

@@ -4,7 +4,7 @@ import type { FlagValues } from '../../flags/flag.ts';
 import { parseDecimal, parseHex } from '../../flags/numbers.ts';
 import { parseLine } from '../../parser/parse.ts';
 import { SHORT_ESCAPES } from '../../print/go-text.ts';
-import { Exit, Failure } from '../../process/failure.ts';
+import { CommandFailure, Exit } from '../../process/failure.ts';
 import { DEL_FLAGS, GET_FLAGS, PUT_FLAGS } from './flags.ts';
 import { deleteRequest, getRequest, putRequest } from './kv.ts';
 
@@ -31,7 +31,7 @@ const RESULTS: ReadonlyMap<string, CompareResult> = new Map([
 /** `mod("key") > "0"`: target, quoted key, one of = != < >, quoted operand. */
 export function parseCompare(line: string): Compare {
   const malformed = (detail = '') =>
-    new Failure(`malformed comparison: ${line}${detail}`, Exit.INVALID_INPUT);
+    new CommandFailure(`malformed comparison: ${line}${detail}`, Exit.INVALID_INPUT);
   const match = /^\s*(\w+)\(\s*("(?:[^"\\]|\\.)*")\s*\)\s*([^\s"\w]+)\s*("(?:[^"\\]|\\.)*")\s*$/.exec(line);
   if (!match) throw malformed('; expected target("key") operator "operand"');
   const [, name = '', quotedKey = '', operator = '', quotedOperand = ''] = match;
@@ -48,7 +48,7 @@ export function parseCompare(line: string): Compare {
 function parseOperand(target: Target, operand: Uint8Array, line: string): NonNullable<Compare['operand']> {
   if (target === 'value') return { kind: 'value', bytes: operand };
   const text = Buffer.from(operand).toString();
-  const invalid = () => new Failure(`invalid txn compare request: ${line}`, Exit.INVALID_INPUT);
+  const invalid = () => new CommandFailure(`invalid txn compare request: ${line}`, Exit.INVALID_INPUT);
   if (target === 'lease') return { kind: 'lease', id: parseHex(text, 'ParseInt', invalid) };
   return { kind: target, number: parseDecimal(text, invalid) };
 }
@@ -56,13 +56,13 @@ function parseOperand(target: Target, operand: Uint8Array, line: string): NonNul
 const OPERATIONS = { put: PUT_FLAGS, get: GET_FLAGS, del: DEL_FLAGS };
 
 /** A deletion is confirmed if its line has `--all`. */
-export type Operation = RequestOp & { readonly isConfirmed?: true };
+export type TxnOperation = RequestOp & { readonly isConfirmed?: true };
 
 /** `put k v`, `get k`, `del k` with the flags that these commands have. */
-export function parseOperation(line: string): Operation {
+export function parseOperation(line: string): TxnOperation {
   const words = splitWords(line);
   const invalid = (reason: string) =>
-    new Failure(`invalid txn request: ${line} (${reason})`, Exit.INVALID_INPUT);
+    new CommandFailure(`invalid txn request: ${line} (${reason})`, Exit.INVALID_INPUT);
   if (!words) throw invalid('unbalanced quotes');
   const verb = words[0];
   if (verb !== 'put' && verb !== 'get' && verb !== 'del') throw invalid('expected put, get or del');
@@ -82,12 +82,12 @@ export function parseOperation(line: string): Operation {
 function parseWords(
   name: keyof typeof OPERATIONS,
   words: readonly string[],
-  invalid: (reason: string) => Failure,
+  invalid: (reason: string) => CommandFailure,
 ) {
   try {
     return parseLine({ name, summary: '' }, OPERATIONS[name], words);
   } catch (error) {
-    if (error instanceof Failure) throw invalid(error.message.split('\n')[0] as string);
+    if (error instanceof CommandFailure) throw invalid(error.message.split('\n')[0] as string);
     throw error;
   }
 }

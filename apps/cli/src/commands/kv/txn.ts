@@ -1,13 +1,13 @@
 import type { DeleteRangeRequest, TxnRequest } from '@muster/kv';
-import type { Run } from '../../parser/command.ts';
+import type { RunVerb } from '../../parser/command.ts';
 import { txnView } from '../../print/kv-views.ts';
-import { badArgs, Exit, Failure } from '../../process/failure.ts';
+import { badArgs, CommandFailure, Exit } from '../../process/failure.ts';
 import { readLines } from '../../process/io.ts';
 import type { TXN_FLAGS } from './flags.ts';
 import { refuseRegistryDeletion } from './registry-guard.ts';
-import { type Operation, parseCompare, parseOperation } from './txn-parser.ts';
+import { parseCompare, parseOperation, type TxnOperation } from './txn-parser.ts';
 
-export const txn: Run<typeof TXN_FLAGS> = async (call) => {
+export const txn: RunVerb<typeof TXN_FLAGS> = async (call) => {
   if (call.args.length > 0) throw badArgs('txn command does not accept argument');
   const lines = readLines(call.io.stdin, call.signal);
   const prompt = (text: string) => {
@@ -24,7 +24,7 @@ export const txn: Run<typeof TXN_FLAGS> = async (call) => {
   await call.printer.print(txnView(await call.send((api, options) => api.txn(request, options))));
 };
 
-function listUnconfirmedDeletions(operations: readonly Operation[]): DeleteRangeRequest[] {
+function listUnconfirmedDeletions(operations: readonly TxnOperation[]): DeleteRangeRequest[] {
   return operations.flatMap((op) => (op.type === 'deleteRange' && !op.isConfirmed ? [op.deleteRange] : []));
 }
 
@@ -33,7 +33,7 @@ async function paragraph<T>(lines: AsyncGenerator<string>, parse: (line: string)
   const parsed: T[] = [];
   for (;;) {
     const next = await lines.next();
-    if (next.done) throw new Failure('EOF', Exit.INVALID_INPUT);
+    if (next.done) throw new CommandFailure('EOF', Exit.INVALID_INPUT);
     if (next.value.trim() === '') return parsed;
     parsed.push(parse(next.value.trim()));
   }

@@ -3,22 +3,22 @@ import type { EtcdClient } from '../../client/connect.ts';
 import { parseKeyRange } from '../../client/key-range.ts';
 import { watchMessages } from '../../client/watch-iterator.ts';
 import type { FlagValues } from '../../flags/flag.ts';
-import type { Call, Run } from '../../parser/command.ts';
+import type { RunVerb, VerbCall } from '../../parser/command.ts';
 import { parseLine } from '../../parser/parse.ts';
 import { goQuote } from '../../print/go-text.ts';
 import { canceledWatchText, watchView } from '../../print/kv-views.ts';
 import { runProgram } from '../../process/child.ts';
-import { badArgs, Exit, errorText, Failure } from '../../process/failure.ts';
+import { badArgs, CommandFailure, Exit, errorText } from '../../process/failure.ts';
 import { readLines } from '../../process/io.ts';
 import { WATCH_FLAGS } from './flags.ts';
 import { splitWords } from './txn-parser.ts';
 
-type WatchCall = Call<typeof WATCH_FLAGS>;
+type WatchCall = VerbCall<typeof WATCH_FLAGS>;
 type WatchFlags = FlagValues<typeof WATCH_FLAGS>;
 type Program = readonly [string, ...string[]] | undefined;
 type WatchArguments = { readonly request: WatchRequest; readonly program: Program };
 
-export const watch: Run<typeof WATCH_FLAGS> = async (call) => {
+export const watch: RunVerb<typeof WATCH_FLAGS> = async (call) => {
   if (call.flags.interactive) return interactive(call);
   const wanted = parseWatchArguments(call.args, call.dashAt, call.flags, call.io.env);
   await follow(call, await call.connect(), wanted);
@@ -61,7 +61,7 @@ async function follow(
   for await (const message of watchMessages(client.api, request, call.signal, LED, started)) {
     if (message.type === 'canceled') {
       call.io.err(`watch was canceled (${canceledWatchText(message)})\n`);
-      throw new Failure('watch is canceled by the server', Exit.INTERRUPTED);
+      throw new CommandFailure('watch is canceled by the server', Exit.INTERRUPTED);
     }
     if (message.type === 'progress') await call.printer.print(watchView(message.header, []));
     if (message.type !== 'events') continue;
@@ -79,7 +79,7 @@ async function runFor(program: NonNullable<Program>, event: Event, revision: num
     ETCD_WATCH_KEY: goQuote(event.kv.key),
     ETCD_WATCH_VALUE: goQuote(event.kv.value),
   }).catch((error: unknown) => {
-    throw new Failure(`command ${goQuote(program.join(' '))} error (${errorText(error)})`);
+    throw new CommandFailure(`command ${goQuote(program.join(' '))} error (${errorText(error)})`);
   });
 }
 
@@ -111,7 +111,7 @@ async function interactive(call: WatchCall): Promise<void> {
   await Promise.all(running);
   if (failed !== undefined) throw failed;
   if (call.signal.aborted) return;
-  throw new Failure('Error reading watch request line: EOF', Exit.INVALID_INPUT);
+  throw new CommandFailure('Error reading watch request line: EOF', Exit.INVALID_INPUT);
 }
 
 function parseWatchLine(call: WatchCall, words: readonly string[]): WatchArguments | undefined {

@@ -5,7 +5,7 @@ import { parseDecimal, parseLeaseId } from '../../flags/numbers.ts';
 import { verb } from '../../parser/command.ts';
 import { doneView } from '../../print/header.ts';
 import { grantView, keepAliveView, leasesView, timeToLiveView } from '../../print/lease-views.ts';
-import { badArgs, Exit, errorText, Failure, isRefusedLogin, onlyArg } from '../../process/failure.ts';
+import { badArgs, CommandFailure, Exit, errorText, isRefusedLogin, onlyArg } from '../../process/failure.ts';
 
 const BAD_ID = 'bad lease ID arg';
 
@@ -41,7 +41,7 @@ export const LEASE_VERBS = [
         for await (const kept of renewals(api, first, call.signal, mayPass))
           await call.printer.print(keepAliveView(kept));
       }
-      if (call.flags.once) throw new Failure(ERRORS.LEASE_NOT_FOUND.text, Exit.BAD_CONNECTION);
+      if (call.flags.once) throw new CommandFailure(ERRORS.LEASE_NOT_FOUND.text, Exit.BAD_CONNECTION);
       if (call.signal.aborted) return;
       if (call.printer.format === 'simple') call.io.out(`lease ${idToHex(id)} expired or revoked.\n`);
     },
@@ -84,6 +84,6 @@ export const LEASE_VERBS = [
 
 function explained(what: string): (error: unknown) => never {
   return (error) => {
-    throw isRefusedLogin(error) ? error : new Failure(`failed to ${what} lease (${errorText(error)})`);
+    throw isRefusedLogin(error) ? error : new CommandFailure(`failed to ${what} lease (${errorText(error)})`);
   };
 }

@@ -1,10 +1,13 @@
 import { type EtcdClient, parseLogin } from '../../client/connect.ts';
-import type { Call } from '../../parser/command.ts';
+import type { VerbCall } from '../../parser/command.ts';
 import { badArgs } from '../../process/failure.ts';
 import type { MIRROR_FLAGS } from './flags.ts';
 
 /** `endpoints` are separated by commas. */
-export function connectDestination(call: Call<typeof MIRROR_FLAGS>, endpoints: string): Promise<EtcdClient> {
+export function connectDestination(
+  call: VerbCall<typeof MIRROR_FLAGS>,
+  endpoints: string,
+): Promise<EtcdClient> {
   const { flags } = call;
   const list = endpoints.split(',').filter((endpoint) => endpoint !== '');
   if (list.length === 0) throw badArgs('the destination is empty: expected host:port[,host:port]');

@@ -5,9 +5,9 @@ import { SCAN_LIMITS, scan } from '@muster/store-access';
 import type { EtcdClient } from '../../client/connect.ts';
 import { prefixRange } from '../../client/key-range.ts';
 import { watchMessages } from '../../client/watch-iterator.ts';
-import type { Call, Run } from '../../parser/command.ts';
+import type { RunVerb, VerbCall } from '../../parser/command.ts';
 import { canceledWatchText } from '../../print/kv-views.ts';
-import { badArgs, errorText, Failure, onlyArg } from '../../process/failure.ts';
+import { badArgs, CommandFailure, errorText, onlyArg } from '../../process/failure.ts';
 import { connectDestination } from './destination.ts';
 import type { MIRROR_FLAGS } from './flags.ts';
 import { keepLastPerKey, toOperation } from './replay.ts';
@@ -18,7 +18,7 @@ const REPORT_MS = 30_000;
 /** etcd counts the whole range for each page, so pages are larger than a server's own. */
 const PAGE_LIMITS = { ...SCAN_LIMITS, sliceBytes: 4 * 1024 * 1024, sliceItemsFirst: 100, scanItems: 10_000 };
 
-type MirrorCall = Call<typeof MIRROR_FLAGS>;
+type MirrorCall = VerbCall<typeof MIRROR_FLAGS>;
 type Mirror = {
   readonly source: EtcdClient;
   readonly target: EtcdClient;
@@ -30,7 +30,7 @@ type Mirror = {
 };
 
 /** Copies what is there, then every change, until it is stopped. */
-export const makeMirror: Run<typeof MIRROR_FLAGS> = async (call) => {
+export const makeMirror: RunVerb<typeof MIRROR_FLAGS> = async (call) => {
   const { args, flags } = call;
   const destination = onlyArg(args, 'make-mirror takes one destination argument');
   if (flags['dest-prefix'] !== '' && flags['no-dest-prefix']) {
@@ -55,7 +55,7 @@ export const makeMirror: Run<typeof MIRROR_FLAGS> = async (call) => {
   } catch (error) {
     if (!(error instanceof KvError) || error.code !== 'COMPACTED') throw error;
     // Starting over unasked could leave deleted keys at the destination.
-    throw new Failure(
+    throw new CommandFailure(
       `a compaction overtook the copy (${error.message}): keep history for as long as the copy takes, for example ` +
         'with a higher --auto-compaction-retention, and run it again',
     );
@@ -91,7 +91,7 @@ async function refuseLostLayers(mirror: Mirror, prefix: string): Promise<void> {
   )) {
     const [layer] = listLostLayers(mirror, kvs);
     if (layer === undefined) continue;
-    throw new Failure(
+    throw new CommandFailure(
       `a mirror copies no configurations, such as ${layer}: restore a snapshot ` +
         'instead, or add --skip-config-layers and write them at the destination with config apply',
     );
@@ -130,7 +130,8 @@ async function write(mirror: Mirror, success: readonly RequestOp[]): Promise<voi
 async function follow(mirror: Mirror, prefix: string, startRevision: number): Promise<void> {
   const { source, signal } = mirror;
   for await (const message of watchMessages(source.api, { ...prefixRange(prefix), startRevision }, signal)) {
-    if (message.type === 'canceled') throw new Failure(`watch was canceled (${canceledWatchText(message)})`);
+    if (message.type === 'canceled')
+      throw new CommandFailure(`watch was canceled (${canceledWatchText(message)})`);
     if (message.type !== 'events') continue;
     for (const layer of listLostLayers(
       mirror,

@@ -1,12 +1,12 @@
 import { GrpcCode, KvError } from '@muster/contract';
-import type { CallOptions, ResponseHeader } from '@muster/kv';
+import type { EtcdCallOptions, ResponseHeader } from '@muster/kv';
 import type { EtcdClient } from '../../client/connect.ts';
-import { errorText, Failure } from '../../process/failure.ts';
+import { CommandFailure, errorText } from '../../process/failure.ts';
 import { pause } from '../../process/pause.ts';
 
 const RETRY_MS = 250;
 
-type Unary<Q, A> = (request: Q, options?: CallOptions) => Promise<A>;
+type Unary<Q, A> = (request: Q, options?: EtcdCallOptions) => Promise<A>;
 
 /** A server that shuts down cancels the calls that it is serving. */
 const OUTAGES: readonly number[] = [GrpcCode.UNAVAILABLE, GrpcCode.DEADLINE_EXCEEDED, GrpcCode.CANCELLED];
@@ -17,7 +17,7 @@ const isOutageOfWrite = (error: KvError) => isOutage(error) && !/^(DEADLINE|TIME
 
 /**
  * Returns a client for a command that copies a store. Once the cluster has answered, reads and writes of keys outlast
- * its outages, as watches do, until their signal aborts. A write may be applied twice. They throw a `Failure` if
+ * its outages, as watches do, until their signal aborts. A write may be applied twice. They throw a `CommandFailure` if
  * the cluster comes back with another store.
  */
 export function withRetries(
@@ -32,7 +32,7 @@ export function withRetries(
     first ??= header;
     const isOtherEpoch = first.epoch && header.epoch && first.epoch !== header.epoch;
     if (isOtherEpoch || first.clusterId !== header.clusterId)
-      throw new Failure(`the ${role} was wiped or restored during the copy: run it again`);
+      throw new CommandFailure(`the ${role} was wiped or restored during the copy: run it again`);
     if (isAway) say(`the ${role} answers again\n`);
     isAway = false;
   };

@@ -2,11 +2,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Instance, Rules } from '@muster/contract';
 import { deregisterInstance, getRules, listInstances, putInstance, putRules } from '@muster/sdk/admin';
-import { isServing, NO_PROBER_WARNING, NO_VERDICT, type Registration } from '@muster/services';
+import { isServing, NO_PROBER_WARNING, NO_VERDICT, type ParsedRegistration } from '@muster/services';
 import type { RegistryClient } from '../../client/registry.ts';
-import type { Call, Run } from '../../parser/command.ts';
+import type { RunVerb, VerbCall } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';
-import { badArgs, errorText, Failure, onlyArg } from '../../process/failure.ts';
+import { badArgs, CommandFailure, errorText, onlyArg } from '../../process/failure.ts';
 import { readInput } from '../../process/input-file.ts';
 import { inParallel } from '../../process/parallel.ts';
 import { pause } from '../../process/pause.ts';
@@ -14,12 +14,12 @@ import { type Declarations, parseDeclarations } from './declarations.ts';
 import type { APPLY_FLAGS } from './flags.ts';
 import { openRegistry, readAllInstances } from './service.ts';
 
-type ApplyCall = Call<typeof APPLY_FLAGS>;
+type ApplyCall = VerbCall<typeof APPLY_FLAGS>;
 
 /** What happens to one instance, or to a service's rules. An instance that the file does not have is `surplus`. */
 type Step = {
   readonly name: { readonly service: string; readonly id: string };
-  readonly registration?: Registration;
+  readonly registration?: ParsedRegistration;
   readonly rules?: Rules;
   readonly surplus?: Instance;
   /** The revision of the instance before the write. */
@@ -36,7 +36,7 @@ const CALLS_AT_A_TIME = 16;
 const VERDICT_WAIT_MS = 3000;
 const VERDICT_POLL_MS = 100;
 
-export const serviceApply: Run<typeof APPLY_FLAGS> = async (call) => {
+export const serviceApply: RunVerb<typeof APPLY_FLAGS> = async (call) => {
   const file = onlyArg(
     call.args,
     'service apply command needs a file as its argument, or - for standard input',
@@ -101,12 +101,12 @@ async function plan(
 /** Starts no more work after a failure, and throws that once the running work has ended. */
 async function each(steps: readonly Step[], work: (step: Step) => Promise<void>): Promise<void> {
   let next = 0;
-  let failure: Failure | undefined;
+  let failure: CommandFailure | undefined;
   await inParallel(CALLS_AT_A_TIME, async () => {
     for (let step = steps[next++]; step && !failure; step = steps[next++]) {
       const name = formatName(step.name);
       await work(step).catch((error) => {
-        failure ??= new Failure(`${name}: ${errorText(error)}`);
+        failure ??= new CommandFailure(`${name}: ${errorText(error)}`);
       });
     }
   });
@@ -123,7 +123,7 @@ async function replaceRules(registry: RegistryClient, step: Step): Promise<void>
 
 async function register(registry: RegistryClient, step: Step): Promise<void> {
   const { status, body } = await registry.send(
-    putInstance(step.name, (step.registration as Registration).put),
+    putInstance(step.name, (step.registration as ParsedRegistration).put),
   );
   // A write is the store's latest change. That tells it from a verdict that the prober has written since the plan.
   const isWritten = body.modRevision === body.revision && body.modRevision !== step.modRevision;
@@ -151,7 +151,7 @@ async function prune(registry: RegistryClient, steps: readonly Step[]): Promise<
   );
   const kept = [...collectServices(steps.filter(isKept))].join(', ');
   if (kept !== '')
-    throw new Failure(
+    throw new CommandFailure(
       `${kept}: no instance of the file has passed its check, so the working ones stay. Apply again when one passes, or remove them with service deregister`,
     );
 }

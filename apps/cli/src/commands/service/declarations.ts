@@ -5,22 +5,22 @@ import {
   checkValues,
   FieldError,
   NAME_FIELDS,
+  type ParsedRegistration,
   parseRegistration,
   parseRules,
-  type Registration,
 } from '@muster/services';
 import { refuseFile } from '../../process/failure.ts';
 import { isMap, parseYamlFile } from '../../process/yaml-file.ts';
 
 export type Declarations = {
   /** The registrations by service and id. A service may have none. */
-  readonly services: ReadonlyMap<string, ReadonlyMap<string, Registration>>;
+  readonly services: ReadonlyMap<string, ReadonlyMap<string, ParsedRegistration>>;
   readonly rules: ReadonlyMap<string, Rules>;
 };
 
 const EXAMPLE = '{main: {address: 10.0.0.5, port: 6379, check: {tcp: true}}}';
 
-/** Throws a `Failure` that lists what is wrong in the whole file. With `only`, the file is the rules of that service. */
+/** Throws a `CommandFailure` that lists what is wrong in the whole file. With `only`, the file is the rules of that service. */
 export function parseDeclarations(text: string, file: string, only = ''): Declarations {
   const refuse = (problems: readonly string[]) => refuseFile(file, problems);
   let root = parseYamlFile(text, file);
@@ -43,9 +43,9 @@ export function parseDeclarations(text: string, file: string, only = ''): Declar
       );
     }
   };
-  const services = new Map<string, Map<string, Registration>>();
+  const services = new Map<string, Map<string, ParsedRegistration>>();
   for (const [service, instances] of Object.entries(declared)) {
-    const own = new Map<string, Registration>();
+    const own = new Map<string, ParsedRegistration>();
     services.set(service, own);
     attempt(service, () => checkValues(NAME_FIELDS, { name: service }));
     if (!isMap(instances))
@@ -63,7 +63,7 @@ export function parseDeclarations(text: string, file: string, only = ''): Declar
   return { services, rules };
 }
 
-function parseDeclaredInstance(id: string, fields: unknown): Registration {
+function parseDeclaredInstance(id: string, fields: unknown): ParsedRegistration {
   checkValues(NAME_FIELDS, { id });
   if (!isMap(fields)) throw new FieldError('id', `the fields of an instance under it, as in ${EXAMPLE}`);
   if (fields.permanent === false)

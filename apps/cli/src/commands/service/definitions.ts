@@ -1,4 +1,4 @@
-import { type Group, verb } from '../../parser/command.ts';
+import { type VerbGroup, verb } from '../../parser/command.ts';
 import {
   APPLY_FLAGS,
   DEREGISTER_FLAGS,
@@ -36,7 +36,7 @@ const defineEnd = (name: string, state: 'promoted' | 'rolled-back', summary: str
     run: async (call) => (await import('./rollout.ts')).endRollout(call, name, state),
   });
 
-export const ROLLOUT: Group = {
+export const ROLLOUT: VerbGroup = {
   name: 'rollout',
   summary: 'Canary releases that roll themselves back',
   children: [
@@ -61,7 +61,7 @@ export const ROLLOUT: Group = {
   ],
 };
 
-export const LANE: Group = {
+export const LANE: VerbGroup = {
   name: 'lane',
   summary: 'Lanes, in which developers run their own copies of services',
   children: [
@@ -89,7 +89,7 @@ export const LANE: Group = {
   ],
 };
 
-export const SERVICE: Group = {
+export const SERVICE: VerbGroup = {
   name: 'service',
   summary: 'Services registered with Muster',
   children: [

@@ -2,13 +2,13 @@ import { Balancer } from '@muster/calls/balancer';
 import { Router } from '@muster/calls/router';
 import type { Instance } from '@muster/contract';
 import { isServing } from '@muster/services';
-import type { Call, Run } from '../../parser/command.ts';
+import type { RunVerb, VerbCall } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';
 import type { EXPLAIN_FLAGS } from './flags.ts';
 import { openRegistry, readRules, readServiceName, requireInstances, toJson } from './service.ts';
 
 /** Uses a fresh balancer, so that the wording matches the SDK's `explain()`. */
-export const serviceExplain: Run<typeof EXPLAIN_FLAGS> = async (call: Call<typeof EXPLAIN_FLAGS>) => {
+export const serviceExplain: RunVerb<typeof EXPLAIN_FLAGS> = async (call: VerbCall<typeof EXPLAIN_FLAGS>) => {
   const { zone } = call.flags;
   const service = readServiceName(call.args, 'explain');
   const registry = await openRegistry(call);

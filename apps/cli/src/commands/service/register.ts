@@ -29,8 +29,8 @@ import {
 import { isRefusedWith, type RegistryClient } from '../../client/registry.ts';
 import { readFieldFlags } from '../../flags/field-flags.ts';
 import type { Flags } from '../../flags/flag.ts';
-import type { Call, Run } from '../../parser/command.ts';
-import { badArgs, Failure } from '../../process/failure.ts';
+import type { RunVerb, VerbCall } from '../../parser/command.ts';
+import { badArgs, CommandFailure } from '../../process/failure.ts';
 import { aborted, pause } from '../../process/pause.ts';
 import type { DEREGISTER_FLAGS, DRAIN_FLAGS } from './flags.ts';
 import { describeNamespace, openRegistry, readLane, readServiceName } from './service.ts';
@@ -41,7 +41,7 @@ const RETRY_MS = 250;
 const CALLERS_SHOWN_MAX = 10;
 
 /** Keeps an instance registered until stopped. The SDK registers it again if the lease or the key is lost. */
-export const serviceRegister: Run<Flags> = async (call) => {
+export const serviceRegister: RunVerb<Flags> = async (call) => {
   const options = readRegistration(call);
   const { name, id, lane } = options;
   const shown = `Instance ${id} of ${name}${lane ? ` in ${describeNamespace(call, lane)}` : ''}`;
@@ -63,11 +63,11 @@ export const serviceRegister: Run<Flags> = async (call) => {
   });
   await aborted(call.signal);
   await registration.close();
-  if (lastCause !== 'deregistered') throw new Failure(`${shown} was ${lastCause}`);
+  if (lastCause !== 'deregistered') throw new CommandFailure(`${shown} was ${lastCause}`);
   call.io.out(`${shown} is deregistered\n`);
 };
 
-function readRegistration(call: Call): RegisterOptions {
+function readRegistration(call: VerbCall): RegisterOptions {
   const name = readServiceName(call.args, 'register');
   const given = readFieldFlags(REGISTRATION_FIELDS, call.flags);
   const variables = readVariables(REGISTRATION_FIELDS, call.io.env, given, call.globals.endpoints);
@@ -85,7 +85,7 @@ function readRegistration(call: Call): RegisterOptions {
   return { ...put, name, id, lane: readLane(call), ttl: `${ttlSeconds}s`, warmup } as RegisterOptions;
 }
 
-export const serviceDeregister: Run<typeof DEREGISTER_FLAGS> = async (call) => {
+export const serviceDeregister: RunVerb<typeof DEREGISTER_FLAGS> = async (call) => {
   const name = readInstanceName(call, 'deregister');
   const registry = await openRegistry(call);
   const forced = forceDeregisterInstance(name);
@@ -107,7 +107,7 @@ async function wasCalled(registry: RegistryClient, { service, id, lane }: Instan
 }
 
 /** Sets an override that survives the instance's own writes, and waits until the callers have seen it. */
-export const serviceDrain: Run<typeof DRAIN_FLAGS> = async (call) => {
+export const serviceDrain: RunVerb<typeof DRAIN_FLAGS> = async (call) => {
   const name = readInstanceName(call, 'drain');
   const { undo, reason } = call.flags;
   checkValues({ reason: REASON }, { reason });
@@ -126,9 +126,9 @@ export const serviceDrain: Run<typeof DRAIN_FLAGS> = async (call) => {
   if (call.flags.timeout.ms > 0) await waitForCallers(call, registry, name);
 };
 
-/** Says on standard error for whom it waits. Throws a `Failure` if the registry does not confirm in time that all known callers have left the instance. */
+/** Says on standard error for whom it waits. Throws a `CommandFailure` if the registry does not confirm in time that all known callers have left the instance. */
 async function waitForCallers(
-  { io, signal, flags: { timeout } }: Call<typeof DRAIN_FLAGS>,
+  { io, signal, flags: { timeout } }: VerbCall<typeof DRAIN_FLAGS>,
   { restClient }: RegistryClient,
   { service, id, lane }: InstanceName,
 ): Promise<void> {
@@ -163,7 +163,7 @@ async function waitForCallers(
     report = await poll();
   }
   if (report !== answered && !signal.aborted)
-    throw new Failure(
+    throw new CommandFailure(
       `the drain holds, but the registry has not said who has seen it: ${report.unknown.at(-1)}. Run the command again`,
     );
   const silenceMs = performance.now() - allReportedAtMs;
@@ -172,17 +172,17 @@ async function waitForCallers(
   for (const callers of report.unknown)
     io.err(`Warning: it is not known who else has seen the drain: ${printable(callers)}\n`);
   if (report.waiting > 0)
-    throw new Failure(
+    throw new CommandFailure(
       `the drain holds, but after ${timeout.ms / 1000} s these callers have not seen it: ${listLateCallers(report).join('; ')}. ` +
         'Run the command again to wait longer, or raise --timeout',
     );
   const calls = explainCalls(report);
   if (calls)
-    throw new Failure(
+    throw new CommandFailure(
       `the drain holds, but is not finished: ${calls}. Stopping it now would fail those calls. Run the command again to wait longer`,
     );
   if (mayBeMoving(report, silenceMs))
-    throw new Failure(
+    throw new CommandFailure(
       `the drain holds, but callers that are moving to another server may not have seen it: ${printable(report.unknown.join('; '))}. ` +
         `Run the command again with a --timeout of more than ${CALLER_RETURN_MS / 1000}s`,
     );
@@ -203,7 +203,7 @@ function listLateCallers({ observers, waiting }: DrainReport): string[] {
   return waiting > names.length ? [...names, `${waiting - names.length} more`] : names;
 }
 
-function readInstanceName(call: Call, verb: string): InstanceName {
+function readInstanceName(call: VerbCall, verb: string): InstanceName {
   const [service, id] = call.args;
   if (!service || !id || call.args.length !== 2)
     throw badArgs(`service ${verb} command needs a service and an instance as its arguments`);
@@ -212,7 +212,7 @@ function readInstanceName(call: Call, verb: string): InstanceName {
 }
 
 async function changeInstance(
-  call: Call,
+  call: VerbCall,
   registry: RegistryClient,
   name: InstanceName,
   request: ApiRequest,
@@ -223,5 +223,5 @@ async function changeInstance(
   });
 }
 
-const describeMissing = (call: Call, { service, id, lane }: InstanceName) =>
-  new Failure(`no instance ${id} of service ${service} in ${describeNamespace(call, lane)}`);
+const describeMissing = (call: VerbCall, { service, id, lane }: InstanceName) =>
+  new CommandFailure(`no instance ${id} of service ${service} in ${describeNamespace(call, lane)}`);

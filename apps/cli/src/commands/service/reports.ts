@@ -3,7 +3,7 @@ import type { EventType, RegistryEvent, TrafficBy } from '@muster/contract';
 import { getTraffic, listEvents } from '@muster/sdk/admin';
 import { formatStatuses, wordEvent } from '@muster/services';
 import { isOutage } from '../../client/registry.ts';
-import type { Run } from '../../parser/command.ts';
+import type { RunVerb } from '../../parser/command.ts';
 import { nameLayer } from '../../print/config-words.ts';
 import { listView, rowText } from '../../print/printer.ts';
 import { badArgs, errorText } from '../../process/failure.ts';
@@ -44,7 +44,7 @@ function toCells(event: RegistryEvent): string[] {
 }
 
 /** Prints the oldest first, as a log does. */
-export const printEvents: Run<typeof EVENTS_FLAGS> = async (call) => {
+export const printEvents: RunVerb<typeof EVENTS_FLAGS> = async (call) => {
   const { flags, printer, signal } = call;
   if (call.args.length > 0 && flags.service !== '')
     throw badArgs('events takes a service as an argument or as a flag, not both');
@@ -96,7 +96,7 @@ export const printEvents: Run<typeof EVENTS_FLAGS> = async (call) => {
   return undefined;
 };
 
-export const serviceTraffic: Run<typeof TRAFFIC_FLAGS> = async (call) => {
+export const serviceTraffic: RunVerb<typeof TRAFFIC_FLAGS> = async (call) => {
   const by = call.flags.by as TrafficBy;
   const selection = call.args.length > 0 && { service: readServiceName(call.args, 'traffic') };
   const request = getTraffic({ ...selection, by, window: call.flags.window });

@@ -5,9 +5,9 @@ import type { Rollout, RolloutPatch, RolloutStart } from '@muster/contract';
 import { getRollout, listServices, patchRollout, startRollout } from '@muster/sdk/admin';
 import { acceptsMore, checkValues, NAME_FIELDS } from '@muster/services';
 import { isOutage, isRefusedWith, type RegistryClient } from '../../client/registry.ts';
-import type { Call, Run } from '../../parser/command.ts';
-import { rowText, type View } from '../../print/printer.ts';
-import { badArgs, Exit, errorText, Failure } from '../../process/failure.ts';
+import type { RunVerb, VerbCall } from '../../parser/command.ts';
+import { type PrintView, rowText } from '../../print/printer.ts';
+import { badArgs, CommandFailure, Exit, errorText } from '../../process/failure.ts';
 import { pause } from '../../process/pause.ts';
 import type { END_FLAGS, START_FLAGS, WAIT_FLAGS } from './flags.ts';
 import { openRegistry, readServiceName } from './service.ts';
@@ -19,12 +19,12 @@ const PROGRESS_MS = 10_000;
 const readRollout = async (registry: RegistryClient, service: string): Promise<Rollout> =>
   (await registry.send(getRollout({ service }))).body;
 
-function toView(rollout: Rollout): View {
+function toView(rollout: Rollout): PrintView {
   const { version, state, share, reason } = rollout;
   return { simple: () => [rowText([version, state, `${share} %`, reason])], json: () => rollout };
 }
 
-export const beginRollout: Run<typeof START_FLAGS> = async (call) => {
+export const beginRollout: RunVerb<typeof START_FLAGS> = async (call) => {
   const [service = '', version = ''] = call.args;
   if (call.args.length !== 2)
     throw badArgs('rollout start command needs a service and a version as its arguments');
@@ -42,7 +42,12 @@ export const beginRollout: Run<typeof START_FLAGS> = async (call) => {
 };
 
 /** A rollout usually begins before its version runs. But beside two other versions, one of those may have been meant. */
-async function warnIfOthersCompete({ io }: Call, registry: RegistryClient, service: string, version: string) {
+async function warnIfOthersCompete(
+  { io }: VerbCall,
+  registry: RegistryClient,
+  service: string,
+  version: string,
+) {
   // The rollout has begun, so a failure here must not fail the command.
   const listing = await registry.send(listServices()).catch(() => undefined);
   const versions = Object.keys(listing?.body.services.find(({ name }) => name === service)?.versions ?? {});
@@ -53,7 +58,7 @@ async function warnIfOthersCompete({ io }: Call, registry: RegistryClient, servi
 
 /** Starts a rollout, or returns the running rollout of the same version. */
 async function startOrJoin(
-  { io }: Call,
+  { io }: VerbCall,
   registry: RegistryClient,
   service: string,
   start: RolloutStart,
@@ -72,7 +77,7 @@ async function startOrJoin(
   }
 }
 
-export const showRollout: Run<typeof WAIT_FLAGS> = async (call) => {
+export const showRollout: RunVerb<typeof WAIT_FLAGS> = async (call) => {
   const service = readServiceName(call.args, 'status', 'rollout');
   const registry = await openRegistry(call);
   const rollout = await readRollout(registry, service);
@@ -80,7 +85,7 @@ export const showRollout: Run<typeof WAIT_FLAGS> = async (call) => {
 };
 
 export async function endRollout(
-  call: Call<typeof END_FLAGS>,
+  call: VerbCall<typeof END_FLAGS>,
   verb: string,
   state: NonNullable<RolloutPatch['state']>,
 ) {
@@ -94,13 +99,18 @@ export async function endRollout(
 }
 
 /** Prints the progress. It fails unless the rollout is promoted. */
-async function follow(call: Call, registry: RegistryClient, service: string, first: Rollout): Promise<void> {
+async function follow(
+  call: VerbCall,
+  registry: RegistryClient,
+  service: string,
+  first: Rollout,
+): Promise<void> {
   let shownStep = '';
   let shownAtMs = 0;
   for await (const rollout of pollRollout(call, registry, service, first)) {
     const { version, state, changedAt, startedAt } = rollout;
     if (startedAt !== first.startedAt)
-      throw new Failure(
+      throw new CommandFailure(
         `a rollout of ${version} has followed that of ${first.version}: events say how that ended`,
       );
 
@@ -112,13 +122,13 @@ async function follow(call: Call, registry: RegistryClient, service: string, fir
     }
 
     if (state === 'promoted') return;
-    if (state === 'rolled-back') throw new Failure(`${version} was rolled back`, Exit.ROLLED_BACK);
+    if (state === 'rolled-back') throw new CommandFailure(`${version} was rolled back`, Exit.ROLLED_BACK);
   }
 }
 
 /** Yields `first`, and then each answer of the registry, until the command is interrupted. It warns once of each outage. */
 async function* pollRollout(
-  { io, signal }: Call,
+  { io, signal }: VerbCall,
   registry: RegistryClient,
   service: string,
   first: Rollout,

@@ -24,34 +24,34 @@ import { isRefusedWith, type RegistryClient } from '../../client/registry.ts';
 import { readFieldFlags } from '../../flags/field-flags.ts';
 import type { Flags } from '../../flags/flag.ts';
 import { LANE_FIELD, resolveLane } from '../../flags/lane.ts';
-import type { Call, Run } from '../../parser/command.ts';
+import type { RunVerb, VerbCall } from '../../parser/command.ts';
 import type { GoValue } from '../../print/go-text.ts';
-import { listView, rowText, type View } from '../../print/printer.ts';
-import { badArgs, errorText, Failure, onlyArg } from '../../process/failure.ts';
+import { listView, type PrintView, rowText } from '../../print/printer.ts';
+import { badArgs, CommandFailure, errorText, onlyArg } from '../../process/failure.ts';
 import { aborted } from '../../process/pause.ts';
 
 /** Returns the namespace that the flag or else the variable names. */
-export function readNamespace({ flags, io }: Call): string {
+export function readNamespace({ flags, io }: VerbCall): string {
   const fields = { namespace: NAME_FIELDS.namespace };
   const given = readFieldFlags(fields, flags);
   return (given.namespace ?? readVariables(fields, io.env, given).namespace ?? DEFAULT_NAMESPACE) as string;
 }
 
-export const openRegistry = (call: Call): Promise<RegistryClient> =>
+export const openRegistry = (call: VerbCall): Promise<RegistryClient> =>
   call.connectRegistry(readNamespace(call));
 
 /** Returns the lane that the flag or else the variable names, for a command that takes `--lane`. */
-export function readLane(call: Call): string | undefined {
+export function readLane(call: VerbCall): string | undefined {
   const fields = { lane: LANE_FIELD };
   const given = readFieldFlags(fields, call.flags);
   const { lane } = { ...readVariables(fields, call.io.env, given), ...given };
   return resolveLane(lane as string | undefined);
 }
 
-export const describeNamespace = (call: Call, lane?: string): string =>
+export const describeNamespace = (call: VerbCall, lane?: string): string =>
   `${lane ? `lane ${lane} of ` : ''}namespace ${readNamespace(call)}`;
 
-const readFilter = (call: Call): InstanceFilter => readFieldFlags(INSTANCE_FILTERS, call.flags);
+const readFilter = (call: VerbCall): InstanceFilter => readFieldFlags(INSTANCE_FILTERS, call.flags);
 
 /** Reads the instances of the services of a pattern. They come from a view's snapshot, which may be of any size. */
 export async function readAllInstances(
@@ -77,7 +77,7 @@ async function openView(registry: RegistryClient, pattern: string, filter: Insta
 
 /** Reads the instances of a service, and fails if there are none. */
 export async function requireInstances(
-  call: Call,
+  call: VerbCall,
   registry: RegistryClient,
   { service, lane }: { readonly service: string; readonly lane?: string | undefined },
   filter: InstanceFilter = {},
@@ -85,11 +85,13 @@ export async function requireInstances(
   const { instances } = (await registry.send(listInstances({ service, lane }, filter))).body;
   if (instances.length > 0) return instances;
   const passing = Object.keys(filter).length > 0 ? ' pass the filters' : '';
-  throw new Failure(`no instances of service ${service} in ${describeNamespace(call, lane)}${passing}`);
+  throw new CommandFailure(
+    `no instances of service ${service} in ${describeNamespace(call, lane)}${passing}`,
+  );
 }
 
 /** A gateway in front of etcd may lack the permission to read the rules. */
-export async function readRules(call: Call, registry: RegistryClient, service: string): Promise<Rules> {
+export async function readRules(call: VerbCall, registry: RegistryClient, service: string): Promise<Rules> {
   try {
     return (await registry.send(getRules({ service }))).body;
   } catch (error) {
@@ -102,7 +104,7 @@ export async function readRules(call: Call, registry: RegistryClient, service: s
 /** A shell replaces a bare star with the names of files. */
 const QUOTE_PREFIX = "a service, or a prefix in quotes, such as 'payments-*'";
 
-export const serviceList: Run<Flags> = async (call) => {
+export const serviceList: RunVerb<Flags> = async (call) => {
   if (call.args.length > 1) throw badArgs(`service list command accepts one argument: ${QUOTE_PREFIX}`);
   const [name = '*'] = call.args;
   checkValues(PATTERN_FIELDS, { name });
@@ -114,7 +116,7 @@ export const serviceList: Run<Flags> = async (call) => {
 };
 
 /** Counts the instances of each service. A column is left out while no instance needs it. */
-export function tabulateServices(instances: readonly Instance[]): View {
+export function tabulateServices(instances: readonly Instance[]): PrintView {
   const hasCritical = instances.some((instance) => instance.check || instance.health === 'critical');
   const hasDown = instances.some((instance) => instance.status === 'down');
   const hasRemote = instances.some((instance) => instance.cluster);
@@ -144,13 +146,13 @@ export function tabulateServices(instances: readonly Instance[]): View {
 }
 
 /** Warns if no server runs the checks. It says nothing to a user who may not read their election. */
-async function warnWithoutProber({ io, signal }: Call, { client }: RegistryClient): Promise<void> {
+async function warnWithoutProber({ io, signal }: VerbCall, { client }: RegistryClient): Promise<void> {
   const listing = client.kv.list({ prefix: `${PROBER_ELECTION}/` }, { keysOnly: true, signal });
   const candidates = await listing.then(undefined, () => undefined);
   if (candidates?.items.length === 0) io.err(`Warning: ${NO_PROBER_WARNING}\n`);
 }
 
-export const serviceShow: Run<Flags> = async (call) => {
+export const serviceShow: RunVerb<Flags> = async (call) => {
   const service = readServiceName(call.args, 'show');
   const filter = readFilter(call);
   const lane = readLane(call);
@@ -173,7 +175,7 @@ export const serviceShow: Run<Flags> = async (call) => {
 
 const COLUMNS = ['INSTANCE', 'ADDRESS', 'STATUS', 'HEALTH', 'ZONE', 'VERSION', 'LEASE'];
 
-export const servicePick: Run<Flags> = async (call) => {
+export const servicePick: RunVerb<Flags> = async (call) => {
   const service = readServiceName(call.args, 'pick');
   const filter = readFilter(call);
   const registry = await openRegistry(call);
@@ -186,7 +188,7 @@ export const servicePick: Run<Flags> = async (call) => {
     Date.now(),
   );
   if (!picked)
-    throw new Failure(
+    throw new CommandFailure(
       `no instance of ${service} is up, not critical, has a URL or an address with a port, and passes the filters`,
     );
   await call.printer.print({ simple: () => [rowText([formatLocation(picked)])], json: () => toJson(picked) });
@@ -241,7 +243,7 @@ export function toJson(instance: Instance): GoValue {
 }
 
 /** Prints the current instances as `added`, then each change. After an outage, the SDK's view reports the difference. */
-export const serviceWatch: Run<Flags> = async (call) => {
+export const serviceWatch: RunVerb<Flags> = async (call) => {
   const name = onlyArg(call.args, `service watch command needs one argument: ${QUOTE_PREFIX}`);
   checkValues(PATTERN_FIELDS, { name });
   const filter = readFilter(call);

@@ -14,7 +14,7 @@ import {
   needsEvents,
 } from '@muster/services';
 import { isOutage, type RegistryClient } from '../../client/registry.ts';
-import type { Call, Run } from '../../parser/command.ts';
+import type { RunVerb, VerbCall } from '../../parser/command.ts';
 import { nameLayer } from '../../print/config-words.ts';
 import { listView } from '../../print/printer.ts';
 import { errorText } from '../../process/failure.ts';
@@ -30,7 +30,7 @@ const CHANGES_SHOWN = 3;
 
 type StatusRow = { readonly name: string; readonly state: string; readonly why: string };
 
-export const printStatus: Run<typeof SERVICE_FLAGS> = async (call) => {
+export const printStatus: RunVerb<typeof SERVICE_FLAGS> = async (call) => {
   const selection = call.args.length > 0 && { service: readServiceName(call.args, 'status') };
   const by = selection ? 'instance' : 'service';
   const registry = await openRegistry(call);
@@ -51,7 +51,7 @@ export const printStatus: Run<typeof SERVICE_FLAGS> = async (call) => {
 
 /** Lists a service's instances, and then those that still get calls although they have expired. */
 async function assessService(
-  call: Call,
+  call: VerbCall,
   registry: RegistryClient,
   selection: { readonly service: string },
   traffic: Traffic,
@@ -91,7 +91,7 @@ function explainInstance(instance: Instance, traffic: TrafficRow | undefined): s
 }
 
 async function assessServices(
-  call: Call,
+  call: VerbCall,
   registry: RegistryClient,
   { rows, unknown }: Traffic,
   changes: readonly RegistryEvent[],
@@ -134,7 +134,7 @@ async function assessServices(
 
 /** Returns the recent changes of what a service reads, or of all configurations, newest first. There are none for who may not read them. */
 async function readConfigChanges(
-  call: Call,
+  call: VerbCall,
   registry: RegistryClient,
   selection: { readonly service?: string },
 ): Promise<readonly RegistryEvent[]> {
@@ -160,7 +160,7 @@ export function describeChange(event: RegistryEvent): string {
 }
 
 /** Returns the latest events of the services that need them. A gateway in front of etcd may be unable to read any. */
-async function readEvents(call: Call, registry: RegistryClient, services: readonly ServiceSummary[]) {
+async function readEvents(call: VerbCall, registry: RegistryClient, services: readonly ServiceSummary[]) {
   const histories = new Map<string, readonly RegistryEvent[]>();
   const names = services.filter(needsEvents).map(({ name }) => name);
   try {

@@ -4,7 +4,7 @@ import { CONFIG_STORE_PREFIX } from '@muster/contract';
 import { peekBackup } from '@muster/disk';
 import { CHECK_SECRETS_PREFIX } from '@muster/services';
 import { findKeyId } from '@muster/store-access/keyring';
-import { Failure } from '../../process/failure.ts';
+import { CommandFailure } from '../../process/failure.ts';
 
 const HEADS_PREFIX = `${CONFIG_STORE_PREFIX}live/heads/`;
 const ENCRYPTED_PREFIXES = [`${CONFIG_STORE_PREFIX}texts/`, CHECK_SECRETS_PREFIX];
@@ -54,13 +54,13 @@ function describeOldSecrets(names: readonly string[]): string[] {
   ];
 }
 
-/** Throws `Failure` unless the operator has said which users the restored cluster is to have. */
+/** Throws `CommandFailure` unless the operator has said which users the restored cluster is to have. */
 export function refuseRevival(
   { hasLogins }: BackupFindings,
   { accessFile, keepsUsers }: { readonly accessFile: string; readonly keepsUsers: boolean },
 ): void {
   if (!hasLogins || accessFile !== '' || keepsUsers) return;
-  throw new Failure(
+  throw new CommandFailure(
     'Nothing was restored, because the backup would bring back every user and permission that was removed since it was saved.\n' +
       "Give today's access file with --access-file FILE, or accept the backup's users with --keep-users.",
   );

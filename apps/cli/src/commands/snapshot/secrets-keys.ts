@@ -1,17 +1,17 @@
 /** Tells a restore whether a key file opens the secrets of its backup. */
 import { Keyring } from '@muster/store-access/keyring';
-import { Failure } from '../../process/failure.ts';
+import { CommandFailure } from '../../process/failure.ts';
 import { readInputFile } from '../../process/input-file.ts';
 
 export { Keyring };
 
-/** Throws `Failure`. */
+/** Throws `CommandFailure`. */
 export function readKeyFile(path: string): Keyring {
   const text = readInputFile(path);
   try {
     return Keyring.parse(text);
   } catch (error) {
-    throw new Failure(`${path}: ${(error as Error).message}`);
+    throw new CommandFailure(`${path}: ${(error as Error).message}`);
   }
 }
 
@@ -25,7 +25,7 @@ export function compareKeys(needed: readonly string[], keyring: Keyring, source:
   return { fits, text };
 }
 
-/** Returns what `snapshot restore` says about the key file at `path`, which may be empty. Throws `Failure` if that does not fit. */
+/** Returns what `snapshot restore` says about the key file at `path`, which may be empty. Throws `CommandFailure` if that does not fit. */
 export function checkKeyFile(needed: readonly string[], path: string): string[] {
   const keyring = path === '' ? undefined : readKeyFile(path);
   if (needed.length === 0) return [];
@@ -37,5 +37,5 @@ export function checkKeyFile(needed: readonly string[], path: string): string[] 
 
   const { fits, text } = compareKeys(needed, keyring, path);
   if (fits) return [text];
-  throw new Failure(`${text} Nothing was restored.`);
+  throw new CommandFailure(`${text} Nothing was restored.`);
 }

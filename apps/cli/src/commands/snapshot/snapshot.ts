@@ -9,7 +9,7 @@ import { bool, type Flag, filePath, int, string } from '../../flags/flag.ts';
 import { FORMATS } from '../../flags/globals.ts';
 import { verb } from '../../parser/command.ts';
 import { humanBytes } from '../../print/go-text.ts';
-import { badArgs, Exit, errorText, Failure, onlyArg } from '../../process/failure.ts';
+import { badArgs, CommandFailure, Exit, errorText, onlyArg } from '../../process/failure.ts';
 import type { Io } from '../../process/io.ts';
 import { bar, progressLine } from '../../process/progress.ts';
 
@@ -48,11 +48,14 @@ async function download(chunks: AsyncIterable<SnapshotChunk>, file: FileHandle, 
     progress.done();
   }
   if (size % PAGE_UNIT !== HASH_BYTES) {
-    throw new Failure(`sha256 checksum not found [bytes: ${size}]: the stream ended early`, Exit.INTERRUPTED);
+    throw new CommandFailure(
+      `sha256 checksum not found [bytes: ${size}]: the stream ended early`,
+      Exit.INTERRUPTED,
+    );
   }
   const got = hash.digest();
   if (!got.equals(tail)) {
-    throw new Failure(
+    throw new CommandFailure(
       `expected sha256 [${[...tail].join(' ')}], got [${[...got].join(' ')}]`,
       Exit.INTERRUPTED,
     );
@@ -202,7 +205,7 @@ export const SNAPSHOT_VERBS = [
       const path = onlyArg(call.args, 'snapshot save expects one argument');
       const { endpoints } = call.globals;
       if (endpoints.length !== 1) {
-        throw new Failure(
+        throw new CommandFailure(
           `snapshot must be requested to one selected node, not multiple [${endpoints.join(' ')}]`,
           Exit.INTERRUPTED,
         );
@@ -213,7 +216,10 @@ export const SNAPSHOT_VERBS = [
       // Saves to the same FILE may overlap, so each needs a name of its own.
       const part = `${path}.${randomBytes(4).toString('hex')}.part`;
       const file = await open(part, 'wx', 0o600).catch((error: unknown) => {
-        throw new Failure(`could not open ${part} (${fileErrorText('open', part, error)})`, Exit.INTERRUPTED);
+        throw new CommandFailure(
+          `could not open ${part} (${fileErrorText('open', part, error)})`,
+          Exit.INTERRUPTED,
+        );
       });
       try {
         await download(client.api.snapshot({ signal: call.signal }), file, call.io);
@@ -224,8 +230,8 @@ export const SNAPSHOT_VERBS = [
       } catch (error) {
         await file.close().catch(() => undefined);
         await rm(part, { force: true });
-        if (error instanceof Failure) throw error;
-        throw new Failure(call.signal.aborted ? 'interrupted' : errorText(error), Exit.INTERRUPTED);
+        if (error instanceof CommandFailure) throw error;
+        throw new CommandFailure(call.signal.aborted ? 'interrupted' : errorText(error), Exit.INTERRUPTED);
       }
       call.io.out(`Snapshot saved at ${path}\n`);
     },
@@ -256,5 +262,5 @@ export const SNAPSHOT_VERBS = [
 /** Words a missing file as etcdctl does, and returns other errors unchanged. */
 function fileFailure(operation: string, path: string, error: unknown): unknown {
   const { code } = error as NodeJS.ErrnoException;
-  return code === 'ENOENT' ? new Failure(fileErrorText(operation, path, error)) : error;
+  return code === 'ENOENT' ? new CommandFailure(fileErrorText(operation, path, error)) : error;
 }

@@ -8,11 +8,18 @@ import { Notice } from '../../ui/states.tsx';
 import { useSeen } from '../../values/editor.tsx';
 import { nameWriter } from '../../values/own-write.ts';
 import { Comparison } from './history.tsx';
-import { findChangedLayer, isOpen, type Layer, nameAuthor, nameLayer, type SourceState } from './layer.ts';
+import {
+  findChangedLayer,
+  isOpen,
+  nameAuthor,
+  nameLayer,
+  type ShownLayer,
+  type SourceState,
+} from './layer.ts';
 
 /** All but `layer` follow the store while a dialog is open. */
 export type LiveLayer = {
-  readonly layer: Layer;
+  readonly layer: ShownLayer;
   /** The promoted text. */
   readonly now: SourceState;
   /** The promoted version, which is 0 if there is none. It is absent if the person may not even list the layer. */
@@ -26,7 +33,13 @@ export type LiveLayer = {
 type Condition = { readonly ifMatch?: string; readonly ifVersion?: number };
 
 /** Says what a change under way is, and what else ends with it. */
-export function ChangeUnderWay({ layer, change }: { readonly layer: Layer; readonly change: ConfigRollout }) {
+export function ChangeUnderWay({
+  layer,
+  change,
+}: {
+  readonly layer: ShownLayer;
+  readonly change: ConfigRollout;
+}) {
   const { version = 0, before = 0 } = findChangedLayer(change, layer) ?? {};
   const author = nameAuthor(change);
   const others = change.layers.length - 1;

@@ -20,9 +20,9 @@ import {
   getText,
   isOpen,
   isSameLayer,
-  type Layer,
   loadSource,
   nameLayer,
+  type ShownLayer,
 } from './layer.ts';
 
 const STORED_AUTHOR = 'muster-author';
@@ -86,7 +86,7 @@ function readTrial(skipsTrial: boolean, minCalls: string): { now?: true; minCall
 }
 
 /** A version with a trial becomes the layer's text long after its dialog has closed. */
-function rememberVersion(layer: Layer, body: unknown): void {
+function rememberVersion(layer: ShownLayer, body: unknown): void {
   const [written] = (body as ConfigRollout).layers;
   if (written) rememberOwnWrite(nameLayer(layer), written.version);
 }

@@ -25,12 +25,12 @@ import {
   ifMissing,
   isOpen,
   isSameLayer,
-  type Layer,
   loadSource,
   loadSummary,
   mayPublish,
   nameLayer,
   namePlace,
+  type ShownLayer,
   type SourceState,
 } from './layer.ts';
 import { NamespaceDiff } from './namespace-diff.tsx';
@@ -45,7 +45,7 @@ const SUMMARY_EVERY_MS = 1000;
 type OpenDialog = 'patch' | 'rollback' | 'delete' | 'layer' | number;
 
 /** Follows a layer. `live` is absent until all is known that a write needs for its condition. */
-function useLayer(layer: Layer) {
+function useLayer(layer: ShownLayer) {
   const summary = usePolled((signal) => loadSummary(layer.name, signal), [], SUMMARY_EVERY_MS);
   const layers = summary.data?.layers ?? [];
   const own = layers.find((other) => isSameLayer(other, layer));
@@ -68,7 +68,7 @@ function useLayer(layer: Layer) {
   return { summary, layers, deleted, own, isDeleted, canRollBack, latest, source, origins, live };
 }
 
-export function ConfigPage({ layer }: { readonly layer: Layer }) {
+export function ConfigPage({ layer }: { readonly layer: ShownLayer }) {
   const { summary, layers, deleted, own, isDeleted, canRollBack, latest, source, origins, live } =
     useLayer(layer);
   const [dialog, open] = useState<OpenDialog>();
@@ -124,7 +124,7 @@ export function ConfigPage({ layer }: { readonly layer: Layer }) {
   );
 }
 
-function findVersion(layer: Layer, now: SourceState, listed: { readonly version: number } | undefined) {
+function findVersion(layer: ShownLayer, now: SourceState, listed: { readonly version: number } | undefined) {
   if (now !== 'hidden') return now === 'missing' ? 0 : now.version;
 
   const key = toConfigLayerKey(layer.name, toLaneNamespace(layer.ns, layer.lane));
@@ -139,7 +139,7 @@ function LayerDialog({ dialog, ...props }: WriteProps & { readonly dialog: OpenD
 }
 
 function LayerLinks({ layers, deleted }: Required<Pick<ConfigSummary, 'layers' | 'deleted'>>) {
-  const linkDeleted = (layer: Layer) => <a href={configHref(layer)}>deleted</a>;
+  const linkDeleted = (layer: ShownLayer) => <a href={configHref(layer)}>deleted</a>;
   return (
     <Facts
       facts={[
@@ -159,7 +159,7 @@ function LayerLink({ layer }: { readonly layer: ConfigSummary['layers'][number] 
   );
 }
 
-type TextProps = { readonly layer: Layer; readonly source: SourceState; readonly isDeleted: boolean };
+type TextProps = { readonly layer: ShownLayer; readonly source: SourceState; readonly isDeleted: boolean };
 
 function Text({ layer, source, isDeleted }: TextProps) {
   if (source === 'missing' && isDeleted)
@@ -191,7 +191,7 @@ function MergedValue({ origins: { layers, values, more } }: { readonly origins: 
       class: 'mono',
       cell: ({ value }) => (value === undefined ? 'hidden' : <Dotted text={label(value)} />),
     },
-    { title: 'From', cell: ({ layer }) => namePlace(layers[layer] as Layer) },
+    { title: 'From', cell: ({ layer }) => namePlace(layers[layer] as ShownLayer) },
   ];
   return (
     <Card title="Merged value">

@@ -12,7 +12,7 @@ import { Loaded, Notice } from '../../ui/states.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
 import { Differences } from '../../values/value.tsx';
 import { OpenVersion, VersionList } from '../../values/versions.tsx';
-import { getText, ifMissing, isOpen, type Layer, loadSource, nameAuthor } from './layer.ts';
+import { getText, ifMissing, isOpen, loadSource, nameAuthor, type ShownLayer } from './layer.ts';
 import { StateBadge } from './states.tsx';
 import { When } from './when.tsx';
 
@@ -24,7 +24,7 @@ const HIDDEN_COLUMNS: readonly Column<ConfigDifference>[] = [
   { title: 'Change', cell: ({ change }) => change },
 ];
 
-type Props = { readonly layer: Layer; readonly onRestore: ((version: number) => void) | undefined };
+type Props = { readonly layer: ShownLayer; readonly onRestore: ((version: number) => void) | undefined };
 
 export function History(props: Props) {
   const load = (signal: AbortSignal) => json(configs.history(props.layer), signal).catch(ifMissing);
@@ -136,7 +136,7 @@ export function Comparison({
   from,
   to,
 }: {
-  readonly layer: Layer;
+  readonly layer: ShownLayer;
   readonly from: number;
   readonly to: number;
 }) {

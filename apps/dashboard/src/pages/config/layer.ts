@@ -16,7 +16,7 @@ import { may } from '../../api/permissions.ts';
 import { label } from '../../api/raw-names.ts';
 import { call, json } from '../../api/session.ts';
 
-export type Layer = {
+export type ShownLayer = {
   /** The name of the configuration. */
   readonly name: string;
   /** The namespace whose values these are. */
@@ -26,7 +26,7 @@ export type Layer = {
 };
 
 /** The text of one version. */
-export type Source = {
+type VersionText = {
   /** The text as it was written, or the `rawText` of a binary file. */
   readonly text: string;
   /** The format in which it is written. */
@@ -38,18 +38,21 @@ export type Source = {
 };
 
 /** `hidden` is a text that the user may not read, and `missing` one that does not exist. */
-export type SourceState = Source | 'hidden' | 'missing';
+export type SourceState = VersionText | 'hidden' | 'missing';
 
 export const getText = (source: SourceState | undefined): string | undefined =>
   typeof source === 'object' ? source.text : undefined;
 
-export const isSameLayer = (a: Layer, b: Layer): boolean => a.ns === b.ns && a.lane === b.lane;
+export const isSameLayer = (a: ShownLayer, b: ShownLayer): boolean => a.ns === b.ns && a.lane === b.lane;
 
 export const isOpen = ({ state }: { readonly state: string }): boolean =>
   state === 'offered' || state === 'trial';
 
 /** Returns what a change does to this layer. */
-export const findChangedLayer = ({ layers }: ConfigRollout, layer: Layer): ConfigChangedLayer | undefined =>
+export const findChangedLayer = (
+  { layers }: ConfigRollout,
+  layer: ShownLayer,
+): ConfigChangedLayer | undefined =>
   layers.find((other) => other.name === layer.name && isSameLayer(other, layer));
 
 /** Returns `bob`, or `bob for alice` if the login has acted for somebody. */
@@ -59,15 +62,16 @@ export function nameAuthor(author: { readonly by?: string | undefined; readonly 
 }
 
 /** Returns `prod`, or `prod, lane alice`. */
-export const namePlace = ({ ns, lane }: Layer): string => (lane === undefined ? ns : `${ns}, lane ${lane}`);
+export const namePlace = ({ ns, lane }: ShownLayer): string =>
+  lane === undefined ? ns : `${ns}, lane ${lane}`;
 
 /** Returns `orders`, or `orders in prod`. */
-export function nameLayer(layer: Layer): string {
+export function nameLayer(layer: ShownLayer): string {
   const isDefault = layer.ns === DEFAULT_NAMESPACE && layer.lane === undefined;
   return isDefault ? layer.name : `${layer.name} in ${namePlace(layer)}`;
 }
 
-export const mayPublish = ({ name, ns, lane }: Layer): boolean =>
+export const mayPublish = ({ name, ns, lane }: ShownLayer): boolean =>
   may('write', { key: toConfigLayerKey(name, toLaneNamespace(ns, lane)) });
 
 /** Lists the layers that the user may read, in all namespaces and also the deleted ones. It resolves with `null` if there is none. */
@@ -77,7 +81,7 @@ export async function loadSummary(name: string, signal: AbortSignal): Promise<Co
 }
 
 /** Asking for a secret without the permission is an event that alerts people, and merely opening a page must not cause it. */
-async function isForbiddenSecret({ name, ns, lane }: Layer, signal: AbortSignal): Promise<boolean> {
+async function isForbiddenSecret({ name, ns, lane }: ShownLayer, signal: AbortSignal): Promise<boolean> {
   if (may('read', { key: toConfigSecretKey(name, toLaneNamespace(ns, lane)) })) return false;
 
   const summary = await loadSummary(name, signal);
@@ -85,7 +89,11 @@ async function isForbiddenSecret({ name, ns, lane }: Layer, signal: AbortSignal)
 }
 
 /** Without `version`, it reads the current one. */
-export async function loadSource(layer: Layer, signal: AbortSignal, version?: number): Promise<SourceState> {
+export async function loadSource(
+  layer: ShownLayer,
+  signal: AbortSignal,
+  version?: number,
+): Promise<SourceState> {
   try {
     if (await isForbiddenSecret(layer, signal)) return 'hidden';
 

@@ -9,17 +9,17 @@ import { Card } from '../../ui/layout.tsx';
 import { route, setQuery } from '../../ui/location.ts';
 import { Loaded } from '../../ui/states.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
-import { type Layer, namePlace } from './layer.ts';
+import { namePlace, type ShownLayer } from './layer.ts';
 
 type Props = {
   /** The layer whose page this is. */
-  readonly layer: Layer;
+  readonly layer: ShownLayer;
   /** All layers of its name, with their versions. */
-  readonly layers: readonly Layer[];
+  readonly layers: readonly ShownLayer[];
 };
 
 /** The slash tells a namespace of digits from a version. */
-const toSide = ({ ns, lane = '' }: Layer): string => `${ns}/${lane}`;
+const toSide = ({ ns, lane = '' }: ShownLayer): string => `${ns}/${lane}`;
 
 export function NamespaceDiff({ layer, layers }: Props) {
   const places = [{ name: layer.name, ns: DEFAULT_NAMESPACE }, ...layers, layer];

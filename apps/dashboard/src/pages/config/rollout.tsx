@@ -14,10 +14,10 @@ import {
   findChangedLayer,
   ifMissing,
   isOpen,
-  type Layer,
   mayPublish,
   nameAuthor,
   nameLayer,
+  type ShownLayer,
 } from './layer.ts';
 import { ReaderTable, UnknownServers } from './readers.tsx';
 import { Counts, StateBadge } from './states.tsx';
@@ -35,12 +35,18 @@ type Ending = { readonly state: keyof typeof ENDINGS; readonly id: string };
 type Resource = ReturnType<typeof useLatestChange>;
 
 /** Its data is `null` if the layer has no recent change. */
-export function useLatestChange(layer: Layer) {
+export function useLatestChange(layer: ShownLayer) {
   const load = (signal: AbortSignal) => json(configs.rollout(layer), signal).catch(ifMissing);
   return usePolled(load, [], ROLLOUT_EVERY_MS);
 }
 
-export function RolloutCard({ layer, resource }: { readonly layer: Layer; readonly resource: Resource }) {
+export function RolloutCard({
+  layer,
+  resource,
+}: {
+  readonly layer: ShownLayer;
+  readonly resource: Resource;
+}) {
   const [ending, end] = useState<Ending>();
 
   const offer = (state: Ending['state'], id: string) => (
@@ -84,7 +90,7 @@ function EndDialog({
   state,
   id,
   onClose,
-}: Ending & { readonly layer: Layer; readonly onClose: () => void }) {
+}: Ending & { readonly layer: ShownLayer; readonly onClose: () => void }) {
   const [reason, setReason] = useState('');
   const { verb, effect } = ENDINGS[state];
   return (
@@ -123,7 +129,7 @@ function Steps({ rollout: { state, step = 0, steps = [], every = 0 } }: { readon
 
 const listFields = (paths: readonly string[] = []) => paths.length > 0 && paths.map(label).join(', ');
 
-function Details({ layer, rollout }: { readonly layer: Layer; readonly rollout: ConfigRollout }) {
+function Details({ layer, rollout }: { readonly layer: ShownLayer; readonly rollout: ConfigRollout }) {
   const { layers, by, note, reason, evidence, minCalls, services = [] } = rollout;
   const own = findChangedLayer(rollout, layer);
   const others = layers.length > 1 ? `, together with ${count(layers.length - 1, 'other layer')}` : '';

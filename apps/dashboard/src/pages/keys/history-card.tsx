@@ -6,8 +6,8 @@ import { number } from '../../ui/format.ts';
 import { Card } from '../../ui/layout.tsx';
 import { hrefWith, route } from '../../ui/location.ts';
 import { Loaded } from '../../ui/states.tsx';
-import { type Version, Versions } from '../../values/versions.tsx';
-import { type History, PAGE_VERSIONS, readHistory, type Write } from './history.ts';
+import { type ShownVersion, Versions } from '../../values/versions.tsx';
+import { type HistoryEntry, type KeyHistory, PAGE_VERSIONS, readHistory } from './history.ts';
 
 const LOOK_MS = 200;
 
@@ -26,7 +26,7 @@ export function HistoryCard({ name, epoch, current, onRestore }: Props) {
   // A key that changes all the time must not keep starting the read over, so each read ends before the next begins.
   const newest = useRef<number>(0);
   newest.current = from ?? current?.modRevision ?? 0;
-  const history = usePolled<History & { readonly newest: number }>(
+  const history = usePolled<KeyHistory & { readonly newest: number }>(
     async (signal, previous) =>
       previous?.newest === newest.current
         ? previous
@@ -38,7 +38,11 @@ export function HistoryCard({ name, epoch, current, onRestore }: Props) {
     LOOK_MS,
     [passesDeletions],
   );
-  const toVersion = ({ revision, entry }: Write, i: number, writes: readonly Write[]): Version => ({
+  const toVersion = (
+    { revision, entry }: HistoryEntry,
+    i: number,
+    writes: readonly HistoryEntry[],
+  ): ShownVersion => ({
     id: revision,
     title: `Revision ${revision}`,
     about: (
@@ -90,7 +94,7 @@ function Older(props: { readonly label: string; readonly query: Parameters<typeo
   );
 }
 
-function endText(end: History['end'], writes: number): string {
+function endText(end: KeyHistory['end'], writes: number): string {
   if (end === undefined) return 'There are older versions.';
   if (end === 'compacted') return 'Older revisions were compacted.';
   if (end === 'created') return 'The key was created here.';

@@ -7,11 +7,11 @@ import { readKey } from '../../store/reads.ts';
 export const PAGE_VERSIONS = 10;
 
 /** A write of the key, or without `entry` its deletion. */
-export type Write = { readonly revision: number; readonly entry?: KeyEntry };
+export type HistoryEntry = { readonly revision: number; readonly entry?: KeyEntry };
 
-export type History = {
+export type KeyHistory = {
   /** Newest first. There is one more than fits on a page, unless the history ends. */
-  readonly writes: readonly Write[];
+  readonly writes: readonly HistoryEntry[];
   /** Why it ends: at a compaction, at the key's creation, with the last that is retained, or with a failure. */
   readonly end?: 'compacted' | 'created' | 'complete' | { readonly failure: string };
 };
@@ -28,10 +28,10 @@ type HistoryQuery = {
 export async function readHistory(
   { key, from, passesDeletions }: HistoryQuery,
   signal: AbortSignal,
-): Promise<History> {
-  const writes: Write[] = [];
+): Promise<KeyHistory> {
+  const writes: HistoryEntry[] = [];
   let deletions: readonly number[] | undefined;
-  for (let at = from; writes.length <= PAGE_VERSIONS; at = (writes.at(-1) as Write).revision - 1) {
+  for (let at = from; writes.length <= PAGE_VERSIONS; at = (writes.at(-1) as HistoryEntry).revision - 1) {
     const isCreation = writes.at(-1)?.entry?.version === 1;
     let isReplaying = false;
     try {

@@ -1,9 +1,9 @@
 import { useState } from 'preact/hooks';
 import { endpoint } from '../../api/endpoint.ts';
 import {
+  type ByteRange,
   commonPrefix,
   getFolder,
-  type KeyRange,
   keyOfBound,
   keyRange,
   prefixRange,
@@ -22,15 +22,15 @@ import { type Column, Table } from '../../ui/table.tsx';
 import { NewKey } from './key-dialogs.tsx';
 import { findOwnArea, OwnKeysNotice } from './own-keys.tsx';
 import { buildTrail } from './trail.ts';
-import { OPEN_MAX, parseOpen, type Row, readTree } from './tree.ts';
+import { OPEN_MAX, parseOpen, readTree, type TreeRow } from './tree.ts';
 
 const READABLE_SHOWN = 12;
 const INDENTS_MAX = 8;
 
 /** Returns the folder that holds all of the ranges. */
-function folderAround(ranges: readonly KeyRange[]): string {
-  const last = ranges.at(-1) as KeyRange;
-  const folder = getFolder(commonPrefix(keyOfBound((ranges[0] as KeyRange).start), keyOfBound(last.start)));
+function folderAround(ranges: readonly ByteRange[]): string {
+  const last = ranges.at(-1) as ByteRange;
+  const folder = getFolder(commonPrefix(keyOfBound((ranges[0] as ByteRange).start), keyOfBound(last.start)));
   return last.end <= prefixRange(folder).end ? folder : '';
 }
 
@@ -89,13 +89,13 @@ export function TreePage(props: { readonly prefix: string | undefined }) {
   );
 }
 
-const columns = (open: readonly string[]): Column<Row>[] => [
+const columns = (open: readonly string[]): Column<TreeRow>[] => [
   { title: 'Name', cell: (row) => <Name row={row} open={open} /> },
   { title: 'Version', class: 'number wide-only', cell: ({ entry }) => entry && number(entry.version) },
   { title: 'Revision', class: 'number', cell: ({ entry }) => entry?.modRevision },
 ];
 
-function Name({ row, open }: { readonly row: Row; readonly open: readonly string[] }) {
+function Name({ row, open }: { readonly row: TreeRow; readonly open: readonly string[] }) {
   const { kind, key, name, depth, entry, next = '' } = row;
   const isOpen = open.includes(key);
   const toggle = () => {
@@ -157,8 +157,8 @@ function Jump({ prefix }: { readonly prefix: string }) {
   );
 }
 
-function Readable({ ranges }: { readonly ranges: readonly KeyRange[] }) {
-  const link = ({ start, end }: KeyRange) => {
+function Readable({ ranges }: { readonly ranges: readonly ByteRange[] }) {
+  const link = ({ start, end }: ByteRange) => {
     const first = keyOfBound(start);
     if (end === keyRange(first).end) return <a href={keyHref(first)}>{label(first)}</a>;
     if (end === prefixRange(first).end) return <a href={prefixHref(first)}>{label(first)}</a>;

@@ -1,5 +1,5 @@
 /** Reads the rows of the tree: one page of a prefix, and the beginning of each folder that is open. */
-import { getFolder, type KeyRange, prefixRange, within } from '../../api/key-ranges.ts';
+import { type ByteRange, getFolder, prefixRange, within } from '../../api/key-ranges.ts';
 import type { KeyEntry } from '../../api/raw-names.ts';
 import { listFolder } from '../../store/reads.ts';
 
@@ -8,7 +8,7 @@ const NESTED_ROWS = 20;
 /** Opening a further folder closes the one that was opened first. */
 export const OPEN_MAX = 20;
 
-export type Row = {
+export type TreeRow = {
   /** `more` stands for the rest of the folder `key`, from `next` on. */
   readonly kind: 'folder' | 'key' | 'more';
   readonly key: string;
@@ -22,17 +22,20 @@ export type Row = {
 type Tree = {
   readonly prefix: string;
   readonly start: string | undefined;
-  readonly ranges: readonly KeyRange[];
+  readonly ranges: readonly ByteRange[];
   readonly open: readonly string[];
 };
 
 export function readTree({ prefix, start, ranges, open }: Tree, signal: AbortSignal) {
-  const read = async (folder: string, depth: number): Promise<{ rows: Row[]; next: string | undefined }> => {
+  const read = async (
+    folder: string,
+    depth: number,
+  ): Promise<{ rows: TreeRow[]; next: string | undefined }> => {
     const page = depth === 0 ? { start, limit: PAGE_ROWS } : { limit: NESTED_ROWS };
     const listing = { prefix: folder, delimiter: '/', ranges: within(ranges, prefixRange(folder)), ...page };
     const { children, next } = await listFolder(listing, signal);
-    const rows = children.map(async ({ key, entry }): Promise<Row[]> => {
-      const row: Row = {
+    const rows = children.map(async ({ key, entry }): Promise<TreeRow[]> => {
+      const row: TreeRow = {
         kind: entry ? 'key' : 'folder',
         key,
         name: key.slice(getFolder(folder).length),

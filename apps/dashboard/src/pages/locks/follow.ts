@@ -2,7 +2,7 @@ import { rawText } from '@muster/base';
 import type { KeyPage } from '@muster/contract';
 import { type Change, rawCodec, type WatchSelector } from '@muster/sdk/browser';
 import { clientFor } from '../../api/connection.ts';
-import { INFINITY, type KeyRange, keyOfBound, prefixRange, toBound } from '../../api/key-ranges.ts';
+import { type ByteRange, INFINITY, keyOfBound, prefixRange, toBound } from '../../api/key-ranges.ts';
 import { type KeyEntry, rawMember } from '../../api/raw-names.ts';
 import { pause, type Resource } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';
@@ -18,7 +18,7 @@ const WATCHES_MAX = 20;
 const READS_AT_ONCE = 100;
 
 /** Returns `undefined` for a range that the SDK cannot name, because a bound is not UTF-8. */
-function toSelector({ start, end }: KeyRange): WatchSelector | undefined {
+function toSelector({ start, end }: ByteRange): WatchSelector | undefined {
   const first = keyOfBound(start);
   const last = keyOfBound(end);
   if (!first.isWellFormed()) return undefined;

@@ -5,7 +5,7 @@ import { TimeLeft } from '../../store/time-left.tsx';
 import { Badge } from '../../ui/badge.tsx';
 import { number } from '../../ui/format.ts';
 import { type Column, Table } from '../../ui/table.tsx';
-import type { Contender, Lock } from './queues.ts';
+import type { LockQueue, QueuedContender } from './queues.ts';
 import './locks.css';
 
 /** Each row asks for the time that its lease has left. */
@@ -14,7 +14,7 @@ const CONTENDERS_SHOWN = 5;
 
 type OnRevoke = (entry: KeyEntry) => void;
 /** `more` counts the contenders that are left out after this one. */
-type Row = Contender & { readonly lock: Lock; readonly isFirst: boolean; readonly more: number };
+type Row = QueuedContender & { readonly lock: LockQueue; readonly isFirst: boolean; readonly more: number };
 
 function entryColumns<T extends { readonly entry: KeyEntry }>(
   onRevoke: OnRevoke,
@@ -78,7 +78,7 @@ function State({ row: { lock, position, place } }: { readonly row: Row }) {
 }
 
 export function LocksTable(props: {
-  readonly locks: readonly Lock[];
+  readonly locks: readonly LockQueue[];
   readonly showsAll: boolean;
   readonly onRevoke: OnRevoke;
 }) {

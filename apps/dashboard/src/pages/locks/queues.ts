@@ -2,7 +2,7 @@
 import { CTL_LOCK_HOLDER, parseLockKey } from '@muster/contract';
 import type { KeyEntry } from '../../api/raw-names.ts';
 
-export type Contender = {
+export type QueuedContender = {
   readonly entry: KeyEntry;
   /** 0 for a holder, and 1 for the first who waits. */
   readonly position: number;
@@ -10,10 +10,10 @@ export type Contender = {
   readonly place?: number | undefined;
 };
 
-export type Lock = {
+export type LockQueue = {
   readonly name: string;
   readonly isSemaphore: boolean;
-  readonly contenders: readonly Contender[];
+  readonly contenders: readonly QueuedContender[];
   /** A lock below this one, for which the first contender may still be waiting. */
   readonly nested?: string | undefined;
 };
@@ -21,8 +21,8 @@ export type Lock = {
 const byAge = (a: KeyEntry, b: KeyEntry) => a.createRevision - b.createRevision;
 
 /** Returns the locks by name, and the keys that belong to none, oldest first. */
-export function groupLocks(entries: readonly KeyEntry[]): { locks: Lock[]; others: KeyEntry[] } {
-  const locks = new Map<string, Lock & { contenders: Contender[]; waiters: number }>();
+export function groupLocks(entries: readonly KeyEntry[]): { locks: LockQueue[]; others: KeyEntry[] } {
+  const locks = new Map<string, LockQueue & { contenders: QueuedContender[]; waiters: number }>();
   const others: KeyEntry[] = [];
   const oldestBelow = new Map<string, string>();
   for (const entry of entries.toSorted(byAge)) {

@@ -1,9 +1,9 @@
 /** Finds the keys of locks. The store has no index of them, so this reads keys, within limits, and then watches. */
 import { type KeyPage, parseLockKey } from '@muster/contract';
 import {
+  type ByteRange,
   commonPrefix,
   getFolder,
-  type KeyRange,
   keyOfBound,
   keyRange,
   prefixRange,
@@ -20,7 +20,7 @@ export const ENTRIES_MAX = 5000;
 export type Search = {
   /** What the user has named. Without one, keys that only have a lease are not kept. */
   readonly prefix: string;
-  readonly ranges: readonly KeyRange[];
+  readonly ranges: readonly ByteRange[];
 };
 
 export type SearchResult = {
@@ -49,7 +49,7 @@ export async function search(
     const common = commonPrefix(earlier.at(-PATIENCE) ?? '', last);
     return [getFolder(common), common].find((candidate) => candidate.length > prefix.length);
   };
-  const skipFrom = (last: string): KeyRange => {
+  const skipFrom = (last: string): ByteRange => {
     const inner = around(fruitless, last);
     if (inner === undefined) return keyRange(last);
     const outer = around([...skipped, inner], inner) ?? inner;

@@ -2,8 +2,8 @@ import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { count, percent, rounded } from '../../ui/format.ts';
 import { href } from '../../ui/location.ts';
 import { needsAttention } from '../services/trouble.ts';
-import type { Edge, Graph, Node } from './graph.ts';
-import { type Box, type Layout, type Line, layOut, NODE_HEIGHT } from './layout.ts';
+import type { Edge, Graph, GraphNode } from './graph.ts';
+import { type Box, type EdgeLine, layOut, type MapLayout, NODE_HEIGHT } from './layout.ts';
 import type { GetState } from './state.ts';
 import { Viewport } from './viewport.ts';
 
@@ -20,7 +20,7 @@ const HEIGHT_MIN = 320;
 const shortened = (name: string): string =>
   name.length > NAME_CHARS_MAX ? `${name.slice(0, 15)}…${name.slice(-10)}` : name;
 
-function measureNode({ name }: Node): number {
+function measureNode({ name }: GraphNode): number {
   const context = new OffscreenCanvas(1, 1).getContext('2d') as OffscreenCanvasRenderingContext2D;
   context.font = `600 14px ${getComputedStyle(document.body).fontFamily}`;
   return Math.max(WIDTH_MIN, Math.ceil(context.measureText(shortened(name)).width) + PADDING);
@@ -47,7 +47,7 @@ type Props = {
   readonly getState: GetState;
   readonly focus: string | undefined;
   /** The worst comes first. */
-  readonly troubled: readonly Node[];
+  readonly troubled: readonly GraphNode[];
 };
 
 export function Diagram({ graph, getState, focus, troubled }: Props) {
@@ -55,7 +55,7 @@ export function Diagram({ graph, getState, focus, troubled }: Props) {
   const shape = JSON.stringify([graph.nodes, graph.edges.map(({ id }) => id)]);
   const layout = useMemo(() => viewport && fitting(graph, width), [shape, viewport, width < NARROW]);
   useLayoutEffect(() => layout && viewport?.frame(layout), [layout, width, height]);
-  const show = ({ id }: Node) => viewport?.show(layout?.boxes.get(id) as Box);
+  const show = ({ id }: GraphNode) => viewport?.show(layout?.boxes.get(id) as Box);
   const onKeyDown = (event: KeyboardEvent) => {
     if (!event.ctrlKey && !event.metaKey && !event.altKey && viewport?.press(event.key))
       event.preventDefault();
@@ -106,7 +106,7 @@ export function Diagram({ graph, getState, focus, troubled }: Props) {
   );
 }
 
-type PictureProps = Omit<Props, 'troubled'> & { readonly layout: Layout; onTab(node: Node): void };
+type PictureProps = Omit<Props, 'troubled'> & { readonly layout: MapLayout; onTab(node: GraphNode): void };
 
 function Picture({ graph: { nodes, edges }, layout, getState, focus, onTab }: PictureProps) {
   const [active, setActive] = useState<string>();
@@ -132,7 +132,7 @@ function Picture({ graph: { nodes, edges }, layout, getState, focus, onTab }: Pi
         arrows.map(({ edge, ...data }) => (
           <g key={edge.id} class="edge" {...data}>
             <title>{`${edge.from.name} calls ${edge.to.name} from ${count(edge.clients, 'client')}`}</title>
-            <Part edge={edge} line={layout.lines.get(edge.id) as Line} />
+            <Part edge={edge} line={layout.lines.get(edge.id) as EdgeLine} />
           </g>
         )),
       )}
@@ -160,7 +160,7 @@ function fitting(graph: Graph, room: number) {
   return vertical.width < horizontal.width ? vertical : horizontal;
 }
 
-type PartProps = { readonly edge: Edge; readonly line: Line };
+type PartProps = { readonly edge: Edge; readonly line: EdgeLine };
 
 const Curve = ({ edge: { traffic }, line }: PartProps) => (
   <path
@@ -184,14 +184,14 @@ function Label({ edge: { traffic }, line: { label } }: PartProps) {
 }
 
 type TileProps = {
-  readonly node: Node;
+  readonly node: GraphNode;
   readonly box: Box;
   readonly getState: GetState;
   readonly isFocus: boolean;
   readonly isFaint: boolean;
   onActive(id: string | undefined): void;
   /** The keyboard has reached the node, which may be out of sight. */
-  onTab(node: Node): void;
+  onTab(node: GraphNode): void;
 };
 
 function Tile({ node, box: { x, y, width }, getState, isFocus, isFaint, onActive, onTab }: TileProps) {

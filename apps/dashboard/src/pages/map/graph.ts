@@ -3,7 +3,7 @@ import { type Call, isPrefixPattern } from '@muster/contract';
 import type { RatedRow } from '../services/trouble.ts';
 
 /** `program` is a caller that registers nothing, `unnamed` stands for all callers without a name, and `any` for `*`. */
-export type Node = {
+export type GraphNode = {
   readonly id: string;
   readonly kind: 'service' | 'program' | 'unnamed' | 'any';
   readonly name: string;
@@ -11,17 +11,17 @@ export type Node = {
 /** `traffic` is absent if no recent call is known. */
 export type Edge = {
   readonly id: string;
-  readonly from: Node;
-  readonly to: Node;
+  readonly from: GraphNode;
+  readonly to: GraphNode;
   readonly clients: number;
   readonly traffic?: RatedRow;
 };
-export type Graph = { readonly nodes: readonly Node[]; readonly edges: readonly Edge[] };
+export type Graph = { readonly nodes: readonly GraphNode[]; readonly edges: readonly Edge[] };
 
 /** More would be unreadable, and their layout would block the page for more than about 0.3 s. */
 export const DRAWN_MAX = { nodes: 60, edges: 100 };
 
-const node = (kind: Node['kind'], name: string): Node => ({ id: `${kind} ${name}`, kind, name });
+const node = (kind: GraphNode['kind'], name: string): GraphNode => ({ id: `${kind} ${name}`, kind, name });
 
 function toEdge({ from: service, program, to: called, clients }: Call): Edge {
   const caller = program === undefined ? node('unnamed', 'Unknown clients') : node('program', program);
@@ -54,13 +54,13 @@ export function listEdges(calls: readonly Call[], rows: readonly RatedRow[] = []
  */
 export function drawnGraph(edges: readonly Edge[], first: readonly string[] = []): Graph {
   const edgesAt = new Map<string, Edge[]>();
-  const nodes = new Map<string, Node>();
+  const nodes = new Map<string, GraphNode>();
   for (const edge of edges.toSorted(byId))
     for (const end of [edge.from, edge.to]) {
       nodes.set(end.id, end);
       if (!edgesAt.get(end.id)?.push(edge)) edgesAt.set(end.id, [edge]);
     }
-  const degree = ({ id }: Node) => edgesAt.get(id)?.length ?? 0;
+  const degree = ({ id }: GraphNode) => edgesAt.get(id)?.length ?? 0;
   const starts = [...nodes.values()].sort((a, b) => degree(b) - degree(a) || byId(a, b));
   const center = first.map((name) => node('service', name));
   const chosen = new Map(center.map((centerNode) => [centerNode.id, centerNode]));
@@ -72,7 +72,7 @@ export function drawnGraph(edges: readonly Edge[], first: readonly string[] = []
         const added = [...new Set([edge.from.id, edge.to.id])].filter((end) => !chosen.has(end));
         if (drawn.size === DRAWN_MAX.edges || chosen.size + added.length > DRAWN_MAX.nodes) continue;
         drawn.add(edge);
-        for (const end of added.map((nodeId) => nodes.get(nodeId) as Node)) {
+        for (const end of added.map((nodeId) => nodes.get(nodeId) as GraphNode)) {
           chosen.set(end.id, end);
           queue.push(end);
         }

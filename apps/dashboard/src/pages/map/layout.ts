@@ -1,17 +1,17 @@
 /** Places a graph with dagre. All figures are in CSS pixels. */
 import { Graph as Dagre, layout, type Point } from '@dagrejs/dagre';
-import type { Graph, Node } from './graph.ts';
+import type { Graph, GraphNode } from './graph.ts';
 
 /** `x` and `y` are the top left corner. */
 export type Box = Point & { readonly width: number };
 /** `path` is the `d` of an SVG path, and `label` is the place for the edge's rate. */
-export type Line = { readonly path: string; readonly label: Point };
+export type EdgeLine = { readonly path: string; readonly label: Point };
 
-export type Layout = {
+export type MapLayout = {
   readonly width: number;
   readonly height: number;
   readonly boxes: ReadonlyMap<string, Box>;
-  readonly lines: ReadonlyMap<string, Line>;
+  readonly lines: ReadonlyMap<string, EdgeLine>;
 };
 
 export const NODE_HEIGHT = 52;
@@ -25,9 +25,9 @@ const GAP = 3;
 /** Callers come to the left of what they call, or above it if `isVertical`. */
 export function layOut(
   { nodes, edges }: Graph,
-  measureNode: (node: Node) => number,
+  measureNode: (node: GraphNode) => number,
   isVertical: boolean,
-): Layout {
+): MapLayout {
   const isSmall = nodes.length <= 4;
   const graph = new Dagre();
   graph.setGraph({
@@ -41,7 +41,7 @@ export function layOut(
   const loops = new Set(edges.filter(({ from, to }) => from.id === to.id).map(({ to }) => to.id));
   // Dagre keeps nodes in plain objects, and callers choose their names.
   const keys = new Map(nodes.map(({ id }, index) => [id, `n${index}`]));
-  const getKey = ({ id }: Node) => keys.get(id) as string;
+  const getKey = ({ id }: GraphNode) => keys.get(id) as string;
   for (const node of nodes)
     graph.setNode(getKey(node), {
       width: measureNode(node),
@@ -56,7 +56,7 @@ export function layOut(
     const { x, y, width } = graph.node(getKey(node));
     boxes.set(node.id, { x: x - width / 2, y: y - NODE_HEIGHT / 2, width });
   }
-  const lines = new Map<string, Line>();
+  const lines = new Map<string, EdgeLine>();
   for (const { id, from, to } of edges) {
     const source = boxes.get(from.id);
     const target = boxes.get(to.id);
@@ -112,7 +112,7 @@ function curveThrough(points: readonly Point[], isVertical: boolean): string {
     .join('');
 }
 
-function loopAbove({ x, y, width }: Box): Line {
+function loopAbove({ x, y, width }: Box): EdgeLine {
   const middle = x + width - 36;
   const top = y - LOOP_HEIGHT;
   return {

@@ -15,7 +15,7 @@ import { useAssessed, useServices, useTraffic } from '../services/data.ts';
 import { showErrors } from '../services/traffic.tsx';
 import { needsAttention, type RatedRow } from '../services/trouble.ts';
 import { Diagram } from './diagram.tsx';
-import { drawnGraph, type Edge, listEdges, type Node } from './graph.ts';
+import { drawnGraph, type Edge, type GraphNode, listEdges } from './graph.ts';
 import { describeNodes, type GetState, listTroubled } from './state.ts';
 import './map.css';
 
@@ -154,7 +154,7 @@ function buildColumns(getState: GetState): Column<Edge>[] {
   ];
 }
 
-function Name({ node: { kind, name } }: { readonly node: Node }) {
+function Name({ node: { kind, name } }: { readonly node: GraphNode }) {
   if (kind === 'service') return <a href={href(['services', name])}>{name}</a>;
   return (
     <>

@@ -3,10 +3,10 @@ import type { Tone } from '../../ui/badge.tsx';
 import { number } from '../../ui/format.ts';
 import { describeWorkers, SEVERITY } from '../services/condition.ts';
 import { type AssessedService, needsAttention } from '../services/trouble.ts';
-import type { Edge, Node } from './graph.ts';
+import type { Edge, GraphNode } from './graph.ts';
 
 type State = { readonly tone: Tone; readonly text: string; readonly isDead?: boolean };
-export type GetState = (node: Node) => State;
+export type GetState = (node: GraphNode) => State;
 
 const OTHERS = { service: 'gone', program: 'program', unnamed: 'no name is known', any: 'all are followed' };
 
@@ -26,7 +26,7 @@ export function describeNodes(services: readonly AssessedService[]): GetState {
 }
 
 /** Lists the called services that are in trouble, the worst first. */
-export function listTroubled(edges: readonly Edge[], getState: GetState): Node[] {
+export function listTroubled(edges: readonly Edge[], getState: GetState): GraphNode[] {
   return [...new Map(edges.map(({ to }) => [to.id, to])).values()]
     .map((node) => ({ node, ...getState(node) }))
     .filter(needsAttention)

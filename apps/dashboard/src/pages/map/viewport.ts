@@ -1,7 +1,7 @@
 /** Zooms and pans the picture. d3-zoom handles the wheel, the mouse and fingers. */
 import { select } from 'd3-selection';
 import { zoom, zoomTransform } from 'd3-zoom';
-import { type Box, type Layout, NODE_HEIGHT } from './layout.ts';
+import { type Box, type MapLayout, NODE_HEIGHT } from './layout.ts';
 
 /** From this scale on, names are easy to read. */
 const SCALE_LEGIBLE = 0.8;
@@ -29,7 +29,7 @@ export class Viewport {
   }
 
   /** Adapts to a new layout or size. It shows everything, unless the reader has moved the picture. */
-  frame({ width, height }: Layout): void {
+  frame({ width, height }: MapLayout): void {
     const { clientWidth, clientHeight } = this.#frame.node() as SVGSVGElement;
     const fitted = Math.min(SCALE_FITTED_MAX, clientWidth / width, clientHeight / height);
     this.#zoom.scaleExtent([fitted, SCALE_MAX]).translateExtent([

@@ -2,11 +2,11 @@
 import type { ClusterStatus } from '@muster/contract';
 import { href } from '../../ui/location.ts';
 import { Notice } from '../../ui/states.tsx';
-import { listErrors, type Row } from './rows.ts';
+import { listErrors, type MemberRow } from './rows.ts';
 
 type AlarmsProps = {
   readonly alarms: ClusterStatus['alarms'];
-  readonly rows: readonly Row[];
+  readonly rows: readonly MemberRow[];
   readonly revision: number;
 };
 

@@ -1,19 +1,19 @@
 import { endpoint } from '../../api/endpoint.ts';
-import { Chart, DECIMAL, FRACTIONS, type Line } from '../../ui/chart.tsx';
+import { Chart, type ChartLine, DECIMAL, FRACTIONS } from '../../ui/chart.tsx';
 import { milliseconds, rounded } from '../../ui/format.ts';
-import type { Row } from './rows.ts';
-import { countedBytes, gauge, type Sample, syncMs, type Values, writesPerSecond } from './samples.ts';
+import type { MemberRow } from './rows.ts';
+import { countedBytes, gauge, type StatusSample, syncMs, type Values, writesPerSecond } from './samples.ts';
 import { bytes } from './units.ts';
 
 const BINARY = Array.from({ length: 32 }, (_, power) => 2 ** (power + 10));
 
-type ChartsProps = { readonly samples: readonly Sample[]; readonly rows: readonly Row[] };
+type ChartsProps = { readonly samples: readonly StatusSample[]; readonly rows: readonly MemberRow[] };
 
 /** The charts of the cluster, with a line for each of `rows` where members differ. */
 export function Charts({ samples, rows }: ChartsProps) {
   const times = samples.map(({ at }) => at);
   const started = rows.filter(({ clientUrls }) => clientUrls.length > 0);
-  const each = (read: (id: string) => Values): Line[] =>
+  const each = (read: (id: string) => Values): ChartLine[] =>
     started.map(({ id, name, colour }) => ({ name, colour, values: read(id) }));
   const syncs = each((id) => syncMs(samples, id)).map((line, index) =>
     started[index]?.metrics && samples.at(-2)?.status ? { ...line, absent: 'idle' } : line,

@@ -11,8 +11,15 @@ import { Empty, Loaded, Notice } from '../../ui/states.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
 import { Alarms } from './alarms.tsx';
 import { Charts } from './charts.tsx';
-import { buildRows, describeHealth, describeRole, describeTrouble, forgetHealth, type Row } from './rows.ts';
-import { countedBytes, type Sample, withSample } from './samples.ts';
+import {
+  buildRows,
+  describeHealth,
+  describeRole,
+  describeTrouble,
+  forgetHealth,
+  type MemberRow,
+} from './rows.ts';
+import { countedBytes, type StatusSample, withSample } from './samples.ts';
 import { bytes } from './units.ts';
 import './members.css';
 
@@ -20,7 +27,7 @@ import './members.css';
 const TIMEOUT_MS = 5_000;
 
 /** It outlasts the view, so that the charts are still there after a look at another. */
-let collected: readonly Sample[] = [];
+let collected: readonly StatusSample[] = [];
 
 async function load(signal: AbortSignal) {
   const [state, status] = await Promise.all([
@@ -83,13 +90,13 @@ export function MembersPage() {
   );
 }
 
-function Health({ row }: { readonly row: Row }) {
+function Health({ row }: { readonly row: MemberRow }) {
   const [tone, text] = describeHealth(row);
   return <Badge tone={tone}>{text}</Badge>;
 }
 
 /** Shows the size against the quota. etcd before 3.6 does not report its quota. */
-function Size({ row }: { readonly row: Row }) {
+function Size({ row }: { readonly row: MemberRow }) {
   const size = countedBytes(row);
   const quota = row.status?.dbSizeQuota ?? 0;
   if (size === undefined || quota <= 0) return <>{size === undefined ? '–' : bytes(size)}</>;
@@ -106,7 +113,7 @@ function Size({ row }: { readonly row: Row }) {
   );
 }
 
-const getVersion = ({ status, metrics }: Row): string | undefined =>
+const getVersion = ({ status, metrics }: MemberRow): string | undefined =>
   metrics?.musterVersion === undefined
     ? status && `etcd ${status.version}`
     : `Muster ${metrics.musterVersion} (${metrics.musterCommit ?? 'unknown'})`;
@@ -118,7 +125,7 @@ const lines = (urls: readonly string[]) =>
     </div>
   ));
 
-const COLUMNS: readonly Column<Row>[] = [
+const COLUMNS: readonly Column<MemberRow>[] = [
   {
     title: 'Member',
     cell: (row) => (
@@ -135,7 +142,7 @@ const COLUMNS: readonly Column<Row>[] = [
   { title: 'Size', class: 'number', cell: (row) => <Size row={row} /> },
 ];
 
-function Details({ row }: { readonly row: Row }) {
+function Details({ row }: { readonly row: MemberRow }) {
   const { status, lag } = row;
   return (
     <div class="halves">

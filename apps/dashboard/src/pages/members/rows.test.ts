@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { describeHealth, describeTrouble, type Row } from './rows.ts';
+import { describeHealth, describeTrouble, type MemberRow } from './rows.ts';
 
 const row = (name: string, fields: object = {}) =>
   ({
@@ -10,7 +10,7 @@ const row = (name: string, fields: object = {}) =>
     alarms: [],
     status: { leader: '1', errors: [] },
     ...fields,
-  }) as unknown as Row;
+  }) as unknown as MemberRow;
 const DOWN = { health: 'down', status: undefined };
 const LEADER = row('a', { leader: true });
 
@@ -31,7 +31,8 @@ test('a member that answers is judged by its status, and any other by whether it
 });
 
 test('the quorum counts voters only, and a cluster that answers has not lost it', () => {
-  const said = (rows: Row[], canRead = true) => describeTrouble(rows, canRead)?.slice(1).join(' ') ?? '';
+  const said = (rows: MemberRow[], canRead = true) =>
+    describeTrouble(rows, canRead)?.slice(1).join(' ') ?? '';
   assert.equal(said([LEADER, row('b', { ...DOWN, learner: true })]), '');
   assert.match(said([LEADER, row('b'), row('c', DOWN)]), /^c is down.*stops if one more fails/);
   assert.match(said([LEADER, row('b'), row('c'), row('d'), row('e', DOWN)]), /can lose 1 more/);

@@ -4,7 +4,7 @@ import type { Tone } from '../../ui/badge.tsx';
 import type { MemberStatus } from './samples.ts';
 
 /** `name` is the id of a member that has never started, and `colour` is that of its lines. */
-export type Row = MemberResource &
+export type MemberRow = MemberResource &
   MemberStatus & { readonly colour: number; readonly alarms: readonly string[] };
 
 /** Under load a healthy member is some hundred entries behind. */
@@ -13,7 +13,7 @@ const LAG_MAX = 1000;
 /** The members' ids in the order of their first appearance, so that none changes its colour when another joins. */
 const seen = new Set<string>();
 
-export function buildRows({ members }: ClusterState, sample: ClusterStatus): Row[] {
+export function buildRows({ members }: ClusterState, sample: ClusterStatus): MemberRow[] {
   return members.map((member) => ({
     ...sample.members.find(({ id }) => id === member.id),
     ...member,
@@ -24,20 +24,20 @@ export function buildRows({ members }: ClusterState, sample: ClusterStatus): Row
 }
 
 /** What stays true of a member while no server tells how it is. */
-export function forgetHealth({ status: _, lag: __, ...row }: Row): Row {
+export function forgetHealth({ status: _, lag: __, ...row }: MemberRow): MemberRow {
   return { ...row, health: 'unknown', leader: false, alarms: [] };
 }
 
-export function describeRole({ leader, learner, health, status }: Row): string {
+export function describeRole({ leader, learner, health, status }: MemberRow): string {
   if (leader || learner) return leader ? 'leader' : 'learner';
   return (status ? status.leader !== null : health === 'up') ? 'follower' : 'voter';
 }
 
 /** The errors that are neither an alarm nor the lack of a leader, such as a full disk. */
-export const listErrors = ({ status }: Row): string[] =>
+export const listErrors = ({ status }: MemberRow): string[] =>
   status?.errors.filter((error) => !/^memberID:|no leader$/.test(error)) ?? [];
 
-export function describeHealth(row: Row): readonly [Tone, string] {
+export function describeHealth(row: MemberRow): readonly [Tone, string] {
   const { status, lag = 0, alarms } = row;
   if (status === undefined) {
     if (row.clientUrls.length === 0) return ['warn', 'not started'];

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClusterStatus } from '@muster/contract';
-import { gauge, type Sample, syncMs, withSample, writesPerSecond } from './samples.ts';
+import { gauge, type StatusSample, syncMs, withSample, writesPerSecond } from './samples.ts';
 
 type Figures = { revision?: number; epoch?: string; logSyncs?: number; logSyncSeconds?: number };
 
 /** Each row is a time in seconds, and the figures of the members that answered then. */
-function collect(...rows: (readonly [number, Record<string, Figures>])[]): readonly Sample[] {
-  return rows.reduce<readonly Sample[]>((samples, [at, figures]) => {
+function collect(...rows: (readonly [number, Record<string, Figures>])[]): readonly StatusSample[] {
+  return rows.reduce<readonly StatusSample[]>((samples, [at, figures]) => {
     const members = Object.entries(figures).map(([id, one]) => ({ id, status: one, metrics: one }));
     return withSample(samples, { ageMs: 0, members } as unknown as ClusterStatus, at * 1000);
   }, []);

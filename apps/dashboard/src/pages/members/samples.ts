@@ -3,7 +3,7 @@ import type { ClusterStatus } from '@muster/contract';
 
 export type MemberStatus = ClusterStatus['members'][number];
 /** `at` is in seconds since 1970. A sample without a status marks a gap. */
-export type Sample = { readonly at: number; readonly status?: ClusterStatus };
+export type StatusSample = { readonly at: number; readonly status?: ClusterStatus };
 /** One value for each sample, or `null` where it is not known. */
 export type Values = (number | null)[];
 
@@ -14,10 +14,10 @@ const GAP_SECONDS = 10;
 const SAME_SECONDS = 0.5;
 
 export function withSample(
-  samples: readonly Sample[],
+  samples: readonly StatusSample[],
   status: ClusterStatus,
   nowMs: number,
-): readonly Sample[] {
+): readonly StatusSample[] {
   const at = (nowMs - status.ageMs) / 1000;
   const step = at - (samples.at(-1)?.at ?? Number.NEGATIVE_INFINITY);
   // The computer's clock has been set back.
@@ -27,11 +27,11 @@ export function withSample(
   return [...kept, ...(kept.length > 0 && step > GAP_SECONDS ? [{ at: at - step / 2 }] : []), { at, status }];
 }
 
-const memberIn = (sample: Sample | undefined, id: string) =>
+const memberIn = (sample: StatusSample | undefined, id: string) =>
   sample?.status?.members.find((member) => member.id === id);
 
 export function gauge(
-  samples: readonly Sample[],
+  samples: readonly StatusSample[],
   id: string,
   read: (member: MemberStatus) => number | undefined,
 ): Values {
@@ -42,7 +42,7 @@ export function gauge(
 }
 
 /** Revisions per second. Only a member's own revisions are compared, since one that lags would make the rate jump. */
-export function writesPerSecond(samples: readonly Sample[]): Values {
+export function writesPerSecond(samples: readonly StatusSample[]): Values {
   return samples.map((sample, index) => {
     const previous = samples[index - 1];
     const pairs = (sample.status?.members ?? []).flatMap(({ id, status: now }) => {
@@ -59,7 +59,7 @@ export function writesPerSecond(samples: readonly Sample[]): Values {
 }
 
 /** The mean duration in milliseconds of the log's syncs since the previous sample. A restart resets the counters. */
-export function syncMs(samples: readonly Sample[], id: string): Values {
+export function syncMs(samples: readonly StatusSample[], id: string): Values {
   return samples.map((sample, index) => {
     const [before, now] = [samples[index - 1], sample].map((compared) => memberIn(compared, id)?.metrics);
     if (!before || !now || now.logSyncs <= before.logSyncs || now.logSyncSeconds < before.logSyncSeconds)

@@ -21,7 +21,7 @@ import {
   guardInstance,
   nameInstance,
 } from './guards.ts';
-import type { Routing } from './routing.ts';
+import type { RulesWithRollout } from './routing.ts';
 
 type Action = 'Drain' | 'Resume' | 'Maintenance' | 'Weight' | 'Remove';
 
@@ -86,7 +86,7 @@ export function ActionButtons({ instance, inRow }: ActionButtonsProps) {
 type ServiceProps = {
   /** The service's instances outside lanes. */
   readonly instances: readonly Instance[];
-  readonly routing: Resource<Routing>;
+  readonly routing: Resource<RulesWithRollout>;
 };
 
 export function PendingAction(props: ServiceProps) {

@@ -17,7 +17,7 @@ import { Notice } from '../../ui/states.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
 import { mayChangeInstance } from './actions.tsx';
 import { nameInLane } from './condition.ts';
-import { chooseOwnDrain, type Drain, groupDrains } from './drains/drains.ts';
+import { chooseOwnDrain, type DrainGroup, groupDrains } from './drains/drains.ts';
 import { beginOwnDrain, listOwnDrains } from './drains/own-drains.ts';
 import { type Forecast, forecastCalls } from './forecast.ts';
 import { type FindChange, findStatusChange, guardInstance, nameInstance } from './guards.ts';
@@ -173,9 +173,9 @@ function DrainDialog(props: DialogProps) {
 /** The instances may have been drained by several people, so it lists their drains, and ends only those that are ticked. */
 function ResumeDialog({ instances, search, onClose }: DialogProps) {
   const [reason, setReason] = useState('');
-  const [ticked, setTicked] = useState<ReadonlySet<Drain>>();
+  const [ticked, setTicked] = useState<ReadonlySet<DrainGroup>>();
   const query = { ns: namespace.value, type: ['override'], limit: EVENTS_READ } as const;
-  const [drains, setDrains] = useState<readonly Drain[]>();
+  const [drains, setDrains] = useState<readonly DrainGroup[]>();
   useEffect(() => {
     // Without the events, the reasons still tell the drains apart.
     const reading = json(listEvents(query)).catch(() => ({ events: [] }));
@@ -184,8 +184,8 @@ function ResumeDialog({ instances, search, onClose }: DialogProps) {
   if (!drains) return null;
 
   const own = chooseOwnDrain(drains, userName.value);
-  const isTicked = (drain: Drain) => ticked?.has(drain) ?? drain === own;
-  const tick = (drain: Drain, isOn: boolean) =>
+  const isTicked = (drain: DrainGroup) => ticked?.has(drain) ?? drain === own;
+  const tick = (drain: DrainGroup, isOn: boolean) =>
     setTicked(new Set(drains.filter((other) => (other === drain ? isOn : isTicked(other)))));
   const chosen = drains.filter(isTicked).flatMap((drain) => drain.instances);
   const request =
@@ -214,7 +214,7 @@ function ResumeDialog({ instances, search, onClose }: DialogProps) {
   );
 }
 
-function DrainSummary({ instances, event, reason, isOwn }: Drain) {
+function DrainSummary({ instances, event, reason, isOwn }: DrainGroup) {
   const author = event?.user ?? (isOwn ? 'you' : event?.address && `somebody at ${event.address}`);
   return (
     <>

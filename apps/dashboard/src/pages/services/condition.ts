@@ -1,7 +1,7 @@
 /** Counts, explains and orders instances. */
 
 import type { Instance, ServiceSummary } from '@muster/contract';
-import { classifyInstance, type Evidence, isRunning, isServing } from '@muster/services';
+import { classifyInstance, isRunning, isServing, type StatusFacts } from '@muster/services';
 import { number } from '../../ui/format.ts';
 
 export const SEVERITY = { bad: 0, warn: 1, neutral: 2, good: 3 };
@@ -15,7 +15,7 @@ export function explainHealth({ health, healthReason, verdict, malformed }: Inst
 }
 
 /** Trouble comes first, and remote instances come last. */
-export function sortedInstances(instances: readonly Instance[], find: (instance: Instance) => Evidence) {
+export function sortedInstances(instances: readonly Instance[], find: (instance: Instance) => StatusFacts) {
   const rank = (instance: Instance) => {
     const evidence = find(instance);
     // An instance that is sick stays at the top while it is drained.

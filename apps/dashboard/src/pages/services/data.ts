@@ -40,7 +40,7 @@ const RECENT = '30s';
 
 const toServicePath = (service: string): string => `/v1/services/${encodeURIComponent(service)}`;
 
-export type Services = {
+export type ServicesData = {
   readonly services: readonly ServiceSummary[];
   /** It is absent if the user may read only some services. */
   readonly etag?: string;
@@ -48,14 +48,14 @@ export type Services = {
   readonly instances?: readonly Instance[];
 };
 
-export function useServices(ns: string): Resource<Services> {
-  const load = async (signal: AbortSignal, previous: Services | undefined): Promise<Services> => {
+export function useServices(ns: string): Resource<ServicesData> {
+  const load = async (signal: AbortSignal, previous: ServicesData | undefined): Promise<ServicesData> => {
     const { etag } = previous ?? {};
     if (previous && !etag) await pause(2_000, signal);
     const headers = etag ? { 'if-none-match': etag } : {};
     try {
       const response = await call<ServiceList>({ path: '/v1/services', query: { ns }, headers }, signal);
-      if (response.status === 304) return previous as Services;
+      if (response.status === 304) return previous as ServicesData;
       return { services: response.body.services, etag: response.header('etag') ?? '' };
     } catch (error) {
       const names = getErrorStatus(error) === 403 ? await findReadableServices(ns, signal) : undefined;

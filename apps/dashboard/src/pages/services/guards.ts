@@ -4,7 +4,7 @@ import { getInstance, getRules } from '@muster/sdk/admin';
 import { ifUnchangedSince, outdated } from '../../api/guard.ts';
 import { call } from '../../api/session.ts';
 import { namespace } from '../../ui/location.ts';
-import { addRollout, type Routing } from './routing.ts';
+import { addRollout, type RulesWithRollout } from './routing.ts';
 
 /** Returns what has changed, as a sentence without its full stop, or `undefined` if nothing has that matters. */
 export type FindChange<T> = (seen: T, now: T) => string | undefined;
@@ -37,7 +37,11 @@ export const findNewRegistration: FindChange<Instance> = (seen, now) =>
     ? undefined
     : 'It has registered again meanwhile';
 
-export function guardRouting(service: string, seen: Routing, findChange: FindChange<Routing>) {
+export function guardRouting(
+  service: string,
+  seen: RulesWithRollout,
+  findChange: FindChange<RulesWithRollout>,
+) {
   const name = { ns: namespace.value, service };
   return async () => {
     // The rules and the rollout share one key, so the tag of the first read covers both.
@@ -49,12 +53,13 @@ export function guardRouting(service: string, seen: Routing, findChange: FindCha
 }
 
 /** A rollout's own steps do not count, so that they cannot hold up a rollback. */
-export const findRolloutChange: FindChange<Routing> = ({ rollout: seen }, { rollout: now }) =>
+export const findRolloutChange: FindChange<RulesWithRollout> = ({ rollout: seen }, { rollout: now }) =>
   seen?.state === now?.state && seen?.startedAt === now?.startedAt
     ? undefined
     : 'The rollout has changed meanwhile';
 
-export const findRulesChange: FindChange<Routing> = (seen, now) => {
-  const encode = ({ routes, affinity, canary }: Routing) => JSON.stringify([routes, affinity, canary]);
+export const findRulesChange: FindChange<RulesWithRollout> = (seen, now) => {
+  const encode = ({ routes, affinity, canary }: RulesWithRollout) =>
+    JSON.stringify([routes, affinity, canary]);
   return encode(seen) === encode(now) ? undefined : 'The rules have changed meanwhile';
 };

@@ -12,7 +12,7 @@ import { href, namespace, route, setQuery } from '../../ui/location.ts';
 import { EmptyCard, Loaded } from '../../ui/states.tsx';
 import { type Column, Filter, Table } from '../../ui/table.tsx';
 import { countCallable, describeWorkers } from './condition.ts';
-import { type Services, useAssessed, useCalls, useEvents, useServices } from './data.ts';
+import { type ServicesData, useAssessed, useCalls, useEvents, useServices } from './data.ts';
 import { StaleOrigins } from './origins.tsx';
 import { RecentEvents, ServiceBadges } from './parts.tsx';
 import { hasProxy, ProxyLink } from './proxy-link.tsx';
@@ -100,7 +100,7 @@ export function Overview() {
   );
 }
 
-function ServiceTable(props: Services) {
+function ServiceTable(props: ServicesData) {
   const search = route.value.query.get('q')?.trim() ?? '';
   const ns = namespace.value;
   const { services, traffic, isComplete } = useAssessed(ns, props.services, useCalls(ns).data);

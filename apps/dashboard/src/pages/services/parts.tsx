@@ -1,7 +1,7 @@
 /** Small things that the pages of the registry share. */
 
 import { DEFAULT_NAMESPACE, type Instance, type RegistryEvent } from '@muster/contract';
-import { classifyInstance, type Evidence } from '@muster/services';
+import { classifyInstance, type StatusFacts } from '@muster/services';
 import type { Resource } from '../../api/resource.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { Dotted } from '../../ui/dotted.tsx';
@@ -35,7 +35,7 @@ export function InstanceName({ instance }: { readonly instance: Instance }) {
 }
 
 /** An instance that is out of service and also sick gets both words. */
-export function InstanceBadges({ instance, ...evidence }: Evidence & { readonly instance: Instance }) {
+export function InstanceBadges({ instance, ...evidence }: StatusFacts & { readonly instance: Instance }) {
   const { tone, state } = classifyInstance(instance, evidence);
   return (
     <span class="badges">

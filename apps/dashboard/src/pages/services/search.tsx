@@ -12,7 +12,7 @@ import { href, hrefWith, namespace } from '../../ui/location.ts';
 import { Loaded, Notice } from '../../ui/states.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
 import { BulkActions } from './bulk-actions.tsx';
-import { type Services, useEvidence } from './data.ts';
+import { type ServicesData, useEvidence } from './data.ts';
 import { InstanceBadges, InstanceName } from './parts.tsx';
 
 /** The server looks at every instance, so it is asked once the typing pauses, and seldom after that. */
@@ -48,7 +48,7 @@ const listColumns = (find: ReturnType<typeof useEvidence>): Column<Instance>[] =
   linkColumn('Host', (instance) => hostAndPort(instance)?.host),
 ];
 
-export function FoundInstances({ search, instances: all }: Services & { readonly search: string }) {
+export function FoundInstances({ search, instances: all }: ServicesData & { readonly search: string }) {
   const query = { ns: namespace.value, q: search };
   const load = async (signal: AbortSignal): Promise<Omit<InstancesAtUrls, 'revision'>> => {
     await pause(TYPING_MS, signal);

@@ -11,21 +11,21 @@ import { namespace } from '../../ui/location.ts';
 import { Notice } from '../../ui/states.tsx';
 import { countBy } from './condition.ts';
 import { findRolloutChange, findRulesChange, guardRouting } from './guards.ts';
-import type { Routing } from './routing.ts';
+import type { RulesWithRollout } from './routing.ts';
 import { computeVersionShares, isRolledBack } from './shares.ts';
 
 /** `seen` is what the operator saw when the dialog opened. */
-export type Change = {
+export type VersionChange = {
   readonly action: 'Start' | 'Set the share' | 'Clear the shares' | 'Promote' | 'Roll back';
   readonly version: string;
   readonly share: number;
-  readonly seen: Routing;
+  readonly seen: RulesWithRollout;
 };
 
 type DialogProps = {
   readonly service: string;
   readonly instances: readonly Instance[];
-  readonly change: Change;
+  readonly change: VersionChange;
   readonly onClose: () => void;
 };
 
@@ -35,7 +35,7 @@ export function ChangeDialog(props: DialogProps) {
   return <ShareDialog {...props} />;
 }
 
-function RolledBack({ version, routing }: { readonly version: string; readonly routing: Routing }) {
+function RolledBack({ version, routing }: { readonly version: string; readonly routing: RulesWithRollout }) {
   if (!isRolledBack(routing, version)) return null;
 
   const { rollout } = routing;
@@ -48,7 +48,7 @@ function RolledBack({ version, routing }: { readonly version: string; readonly r
 }
 
 /** Returns the version to roll out, or why there is none yet, and the fields that ask for it. */
-function useNewVersion(instances: readonly Instance[], { version: suggested, seen }: Change) {
+function useNewVersion(instances: readonly Instance[], { version: suggested, seen }: VersionChange) {
   const known = countBy(instances, ({ version }) => version).map(([name]) => name);
   const isOnly = (name: string) => instances.every(({ version }) => version === name);
   const [typed, setTyped] = useState(isOnly(suggested) ? '' : suggested);
@@ -207,6 +207,6 @@ function ClearDialog({ service, change, onClose }: DialogProps) {
   );
 }
 
-const Routes = ({ routes }: Pick<Routing, 'routes'>) => (
+const Routes = ({ routes }: Pick<RulesWithRollout, 'routes'>) => (
   <pre>{routes.map((route) => describeRoutes([route])).join('\n')}</pre>
 );

@@ -20,10 +20,10 @@ import { namespace } from '../../ui/location.ts';
 import { Loaded } from '../../ui/states.tsx';
 import { Table } from '../../ui/table.tsx';
 import { useTraffic } from './data.ts';
-import type { Routing } from './routing.ts';
+import type { RulesWithRollout } from './routing.ts';
 import { computeVersionShares, isRolledBack, weighInstances } from './shares.ts';
 import { showErrors } from './traffic.tsx';
-import { type Change, ChangeDialog } from './version-dialogs.tsx';
+import { ChangeDialog, type VersionChange } from './version-dialogs.tsx';
 
 const TONES = { running: 'warn', promoted: 'good', 'rolled-back': 'bad' } as const;
 
@@ -38,7 +38,7 @@ function mayChangeRules(service: string): boolean {
 export function Versions({
   routing: resource,
   ...props
-}: VersionsProps & { readonly routing: Resource<Routing> }) {
+}: VersionsProps & { readonly routing: Resource<RulesWithRollout> }) {
   const instances = useMemo(() => {
     const called = weighInstances(resource.data ?? { routes: [] }, props.instances);
     return props.instances.filter((instance) => !instance.cluster || called.has(instance));
@@ -54,20 +54,24 @@ export function Versions({
   );
 }
 
-const isUndivided = (versions: readonly string[], routing: Routing | undefined): boolean =>
+const isUndivided = (versions: readonly string[], routing: RulesWithRollout | undefined): boolean =>
   versions.length < 2 && !routing?.routes.length && !routing?.affinity;
 
-type CardProps = VersionsProps & Routing & { readonly versions: readonly string[] };
+type CardProps = VersionsProps & RulesWithRollout & { readonly versions: readonly string[] };
 
 /** Unless the operator or the rules name the canary, it is the last target of a split, or else the highest version. */
-function chooseVersion({ routes, canary }: Routing, versions: readonly string[], chosen?: string): string {
+function chooseVersion(
+  { routes, canary }: RulesWithRollout,
+  versions: readonly string[],
+  chosen?: string,
+): string {
   const candidates = [chosen, canary, routes.find(isCatchAll)?.to.slice(1).at(-1)?.version, versions.at(-1)];
   return candidates.find((name) => name && versions.includes(name)) ?? '';
 }
 
 /** Proposes the version of a new rollout, if one is waiting for calls. That is never one which was rolled back. */
 function proposeVersion(
-  routing: Routing,
+  routing: RulesWithRollout,
   versions: readonly string[],
   shares: ReadonlyMap<string, number>,
   chosen?: string,
@@ -86,18 +90,18 @@ function VersionsCard(props: CardProps) {
   const versions = props.versions.filter((name) => local.some(({ version = '' }) => version === name));
   const [chosen, choose] = useState<string>();
   const [draft, setDraft] = useState<{ readonly version: string; readonly share: number }>();
-  const [change, setChange] = useState<Change>();
+  const [change, setChange] = useState<VersionChange>();
   const shares = useMemo(() => computeVersionShares({ routes, canary }, local), [routes, canary, local]);
   const running = rollout?.state === 'running' ? rollout : undefined;
   const version = running?.version ?? chooseVersion(props, versions, chosen);
   const present = running?.share ?? Math.round(100 * (shares.get(version) ?? 0));
   const share = draft?.version === version ? draft.share : present;
   const mayChange = mayChangeRules(service);
-  const open = (action: Change['action']) => {
+  const open = (action: VersionChange['action']) => {
     const named = action === 'Start' ? proposeVersion(props, versions, shares, chosen) : version;
     setChange({ action, version: named, share, seen: props });
   };
-  const offer = (action: Change['action'], label: string = action) => (
+  const offer = (action: VersionChange['action'], label: string = action) => (
     <button type="button" onClick={() => open(action)}>
       {label}
     </button>
@@ -171,7 +175,7 @@ function VersionChoice({ names, isFixed, value, onChange }: ChoiceProps) {
   );
 }
 
-function RoutingFacts({ routes, affinity, rollout }: Routing) {
+function RoutingFacts({ routes, affinity, rollout }: RulesWithRollout) {
   const words = routes.map((route, at) => (
     <div key={at}>{describeRoutes([route]).replace(' -> ', ' → ')}</div>
   ));

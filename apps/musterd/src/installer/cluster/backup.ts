@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Environment } from '@muster/base';
 import { readAccessFile } from '@muster/cli/access-file';
-import { Failure } from '@muster/cli/command-line';
+import { CommandFailure } from '@muster/cli/command-line';
 import {
   applyAccessOffline,
   type BackupInfo,
@@ -17,7 +17,9 @@ export { examineBackup, refuseRevival } from '@muster/cli/offline';
 /** Checks the backup at `path`, and applies the access file to it. Resolves with what the backup was, and the lines to print. */
 export async function prepareBackup(path: string, scratch: string, accessFile: string) {
   if (accessFile !== '' && !existsSync(accessFile))
-    throw new Failure(`nothing was changed: the access file ${accessFile} does not exist on this host`);
+    throw new CommandFailure(
+      `nothing was changed: the access file ${accessFile} does not exist on this host`,
+    );
   const access = accessFile && readAccessFile(accessFile);
 
   let warnings: string[] = [];
@@ -25,7 +27,7 @@ export async function prepareBackup(path: string, scratch: string, accessFile: s
     if (access) warnings = await applyAccessOffline(machine, access);
   }).catch((error: Error) => {
     const isDamaged = /Damaged|BackupRefused/.test(error.name);
-    throw new Failure(
+    throw new CommandFailure(
       `${error.message}\nNothing was changed${isDamaged ? ', because the backup is damaged or incomplete' : ''}.`,
     );
   });
@@ -42,25 +44,25 @@ function describeBackup({ revision, savedAtMs }: BackupInfo): string {
   return `The backup has the revision ${revision}, and was saved ${age} ago, at ${new Date(savedAtMs).toISOString()}.`;
 }
 
-/** Throws `Failure` if the member has changes that the backup lacks. */
+/** Throws `CommandFailure` if the member has changes that the backup lacks. */
 export function refuseNewer(backup: Revisions, { revision = 0, authRevision = 0 }: Partial<Revisions>): void {
   if (revision <= backup.revision && authRevision <= backup.authRevision) return;
 
   const newer = revision > backup.revision ? `data, at the revision ${revision}` : 'users or roles';
-  throw new Failure(
+  throw new CommandFailure(
     `Nothing was restored, because this member has newer ${newer}.\n` +
       'If the other members are lost, keep its data with: sudo musterd cluster recover\n' +
       'To go back to the backup all the same, add --discard-newer.',
   );
 }
 
-/** Rejects with `Failure` if the stopped member's files have changes that the backup lacks, or cannot be read. */
+/** Rejects with `CommandFailure` if the stopped member's files have changes that the backup lacks, or cannot be read. */
 export async function refuseNewerFiles(backup: Revisions, env: Environment, scratch: string): Promise<void> {
   const { ETCD_DATA_DIR: data = '', ETCD_WAL_DIR: wal } = env;
   if (!existsSync(join(data, 'kv'))) return;
 
   const own = await readRevisions(data, wal || join(data, 'wal'), scratch).catch(({ message }: Error) => {
-    throw new Failure(
+    throw new CommandFailure(
       `${message}\nNothing was restored, because this member's data cannot be read and may be newer. To replace it, add --discard-newer.`,
     );
   });

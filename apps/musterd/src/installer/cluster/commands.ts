@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { withBrackets } from '@muster/base';
-import { bool, Failure, type FlagValues, int, string } from '@muster/cli/command-line';
+import { bool, CommandFailure, type FlagValues, int, string } from '@muster/cli/command-line';
 import { defineCommand } from '../../process/command.ts';
 import { parseHosts, UNKNOWN_KEYS } from './files.ts';
 import type { ClusterFolder } from './folder.ts';
@@ -29,7 +29,7 @@ export const INIT_CLUSTER = defineCommand({
     days: FOLDER_FLAGS.days,
   },
   async run({ flags: { hosts: given, out, days } }) {
-    if (given === '') throw new Failure('expected: musterd init cluster --hosts A,B,C', 2);
+    if (given === '') throw new CommandFailure('expected: musterd init cluster --hosts A,B,C', 2);
     const hosts = parseHosts(given);
     const folder = await openFolder({ dir: out, days });
     await folder.create(hosts);
@@ -84,7 +84,7 @@ const REVOKE = defineCommand({
   },
   async run({ args: [name = ''], flags }) {
     if (flags.others === (name !== ''))
-      throw new Failure('expected either the name of a user or a host, or --others', 2);
+      throw new CommandFailure('expected either the name of a user or a host, or --others', 2);
     const folder = await openFolder(flags);
     if (flags.others) return revokeOthers(folder);
 
@@ -115,7 +115,7 @@ async function retireKey(folder: ClusterFolder, name: string): Promise<void> {
 
 async function revokeOthers(folder: ClusterFolder): Promise<void> {
   if (folder.isRotating)
-    throw new Failure(
+    throw new CommandFailure(
       'nothing was revoked, because clients may still use their former keys: first complete `musterd cert rotate`',
       2,
     );
@@ -155,7 +155,7 @@ const ROTATE = defineCommand({
   flags: FOLDER_FLAGS,
   async run({ args: [name], flags }) {
     const step = ROTATION_STEPS.find((candidate) => candidate.name === name);
-    if (!step) throw new Failure(`"${name}": expected trust, issue or retire, in this order`, 2);
+    if (!step) throw new CommandFailure(`"${name}": expected trust, issue or retire, in this order`, 2);
     const folder = await openFolder(flags);
     const { hosts } = folder;
 
@@ -267,9 +267,9 @@ const RESTORE = defineCommand({
   async run({ args: [file = ''], flags }) {
     const { token, hosts } = flags;
     if (file === '-' && process.stdin.isTTY)
-      throw new Failure('expected a backup on standard input, or its path', 2);
+      throw new CommandFailure('expected a backup on standard input, or its path', 2);
     if (!/^[\w.-]+$/.test(token))
-      throw new Failure(
+      throw new CommandFailure(
         'expected --token with a new word that is the same on all hosts, such as restore-1',
         2,
       );
@@ -307,14 +307,14 @@ export const CLUSTER = {
 
 async function openFolder({ dir, days }: FolderFlags): Promise<ClusterFolder> {
   if (days < 1 || days > 99_999)
-    throw new Failure(`--days ${days}: expected a whole number from 1 to 99999`, 2);
-  if (dir === '') throw new Failure("expected the path of the cluster's folder, but it is empty", 2);
+    throw new CommandFailure(`--days ${days}: expected a whole number from 1 to 99999`, 2);
+  if (dir === '') throw new CommandFailure("expected the path of the cluster's folder, but it is empty", 2);
   return new (await import('./folder.ts')).ClusterFolder(dir, days);
 }
 
 function parseHost(text: string): string {
   const [host = '', ...more] = parseHosts(text);
-  if (more.length > 0) throw new Failure('expected one host, because members change one at a time', 2);
+  if (more.length > 0) throw new CommandFailure('expected one host, because members change one at a time', 2);
   return host;
 }
 

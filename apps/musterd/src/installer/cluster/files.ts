@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { closeSync, fchownSync, fsyncSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { isIP, isIPv6 } from 'node:net';
 import { withBrackets, withoutBrackets } from '@muster/base';
-import { Failure } from '@muster/cli/command-line';
+import { CommandFailure } from '@muster/cli/command-line';
 
 export type Owner = { readonly uid: number; readonly gid: number };
 
@@ -22,16 +22,19 @@ export const UNKNOWN_KEYS =
 
 const DNS_NAME = /^(?=.{1,253}$)([a-z\d]([a-z\d-]{0,61}[a-z\d])?\.)*(?!\d+$)[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/;
 
-/** Parses addresses and DNS names, separated by commas, and returns them in their canonical form. Throws `Failure`. */
+/** Parses addresses and DNS names, separated by commas, and returns them in their canonical form. Throws `CommandFailure`. */
 export function parseHosts(text: string): string[] {
   const hosts = text.split(',').map((given) => {
     const host = withoutBrackets(given.trim().toLowerCase());
     const isHost = isIP(host) ? !/^(0\.0\.0\.0|[0:]+)$|%/.test(host) : DNS_NAME.test(host);
     if (isHost) return isIPv6(host) ? readHost(formatUrl(host, 2379)) : host;
-    throw new Failure(`"${given}": expected a host's IP address or DNS name, without a scheme or a port`, 2);
+    throw new CommandFailure(
+      `"${given}": expected a host's IP address or DNS name, without a scheme or a port`,
+      2,
+    );
   });
   const twice = hosts.find((host, i) => hosts.indexOf(host) < i);
-  if (twice) throw new Failure(`${twice} is named twice: each member needs a host of its own`, 2);
+  if (twice) throw new CommandFailure(`${twice} is named twice: each member needs a host of its own`, 2);
   return hosts;
 }
 

@@ -15,7 +15,7 @@ import {
 import { isIP } from 'node:net';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { Failure, readInputFile } from '@muster/cli/command-line';
+import { CommandFailure, readInputFile } from '@muster/cli/command-line';
 import { findServerName, isServerName } from '@muster/contract';
 import {
   createAuthority,
@@ -65,7 +65,7 @@ function writePair(base: string, { cert, key }: KeyPair): void {
 
 /** Fills a folder under another name, so that `path` is either complete or absent. */
 async function createFolder(path: string, fill: (staged: string) => Promise<void>): Promise<void> {
-  if (existsSync(path)) throw new Failure(`nothing was written: ${path} would be overwritten`);
+  if (existsSync(path)) throw new CommandFailure(`nothing was written: ${path} would be overwritten`);
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
   const staged = mkdtempSync(join(dirname(path), '.muster-'));
   try {
@@ -108,7 +108,7 @@ export class ClusterFolder {
     });
   }
 
-  /** The hosts of the members, as `admin/env` has them. Throws `Failure` if this is no cluster's folder. */
+  /** The hosts of the members, as `admin/env` has them. Throws `CommandFailure` if this is no cluster's folder. */
   get hosts(): string[] {
     return this.#endpoints.split(',').map(readHost);
   }
@@ -117,7 +117,7 @@ export class ClusterFolder {
     const env = join(this.path, ADMIN, 'env');
     const urls = existsSync(env) && /MUSTER_ENDPOINTS=['"]?([^'"\s]+)/.exec(read(env))?.[1];
     if (urls) return urls;
-    throw new Failure(
+    throw new CommandFailure(
       `${env} is missing or names no member: pass --dir with the folder of \`musterd init cluster\``,
     );
   }
@@ -150,14 +150,17 @@ export class ClusterFolder {
   /** Returns the path of a host's folder. */
   findHost(host: string): string {
     if (host !== ADMIN && host !== CLIENTS) return join(this.path, host);
-    throw new Failure(`${host} is the name of another folder: give that host's full name, or its address`, 2);
+    throw new CommandFailure(
+      `${host} is the name of another folder: give that host's full name, or its address`,
+      2,
+    );
   }
 
   /** Creates a host's folder with these variables, or gives the one that is there new certificates and this program. */
   async writeHost(host: string, variables: Readonly<Record<string, string>>): Promise<void> {
     const path = this.findHost(host);
     if (isServerName(host) && !existsSync(path))
-      throw new Failure(
+      throw new CommandFailure(
         `${host} is a name for a service's certificate: give that host another name, or its address`,
         2,
       );
@@ -186,17 +189,21 @@ export class ClusterFolder {
     const path = this.#findClient(user);
     const variables = listVariables(path, this.hosts);
     if (existsSync(path))
-      throw new Failure(`nothing was written: ${path} exists. To renew it: musterd cert renew ${user}`);
+      throw new CommandFailure(
+        `nothing was written: ${path} exists. To renew it: musterd cert renew ${user}`,
+      );
     await createFolder(path, (staged) => this.#issue(staged, 'client', user));
     return { path, variables };
   }
 
   /** Issues a certificate for each service of an access file that has none. People get none, so that no host gets theirs. */
   async issueServices(file: string): ReturnType<ClusterFolder['issueClient']> {
-    if (!existsSync(file)) throw new Failure(`nothing was written: the access file ${file} does not exist`);
+    if (!existsSync(file))
+      throw new CommandFailure(`nothing was written: the access file ${file} does not exist`);
     const { readAccessFile } = await import('@muster/cli/access-file');
     const names = [...readAccessFile(file).services.keys()];
-    if (names.includes(ADMIN)) throw new Failure('rename the service admin: that is the administrator');
+    if (names.includes(ADMIN))
+      throw new CommandFailure('rename the service admin: that is the administrator');
     for (const name of names) if (!existsSync(this.#findClient(name))) await this.issueClient(name);
     const path = this.#findClient('NAME');
     return { path: `${path} for ${names.length} services`, variables: listVariables(path, this.hosts) };
@@ -244,7 +251,7 @@ export class ClusterFolder {
     const keys = this.listFormerKeys(name);
     if (keys.length === 0) {
       const holders = [...new Set(this.#readIssued().map(({ holder }) => holder))].join(', ');
-      throw new Failure(
+      throw new CommandFailure(
         `nothing was revoked: no former key of ${name} is known. This folder has issued keys to ${holders}.\n${UNKNOWN_KEYS}`,
         2,
       );
@@ -282,7 +289,7 @@ export class ClusterFolder {
     const known = this.#listHolders();
     const unknown = names.find((name) => !known.includes(name));
     if (unknown !== undefined)
-      throw new Failure(`nothing was renewed: ${unknown} is none of ${known.join(', ')}`, 2);
+      throw new CommandFailure(`nothing was renewed: ${unknown} is none of ${known.join(', ')}`, 2);
     const paths = [...new Set(names.length > 0 ? names : known)].flatMap((name) => this.findFolders(name));
     for (const path of paths) {
       for (const purpose of PURPOSES) {
@@ -364,7 +371,9 @@ export class ClusterFolder {
     const key = read(keyFile);
     const cert = this.#readBundle(name).find((authority) => authority.checkPrivateKey(createPrivateKey(key)));
     if (!cert)
-      throw new Failure(`${keyFile} belongs to no certificate in ${name}.pem: put both back from your copy`);
+      throw new CommandFailure(
+        `${keyFile} belongs to no certificate in ${name}.pem: put both back from your copy`,
+      );
     return { cert: cert.toString(), key };
   }
 
@@ -377,14 +386,17 @@ export class ClusterFolder {
 
   #findClient(user: string): string {
     if (!USER.test(user))
-      throw new Failure(`"${user}": expected a name such as orders, staging/orders or ann@example.com`, 2);
+      throw new CommandFailure(
+        `"${user}": expected a name such as orders, staging/orders or ann@example.com`,
+        2,
+      );
     return user === ADMIN ? join(this.path, ADMIN) : join(this.path, CLIENTS, user.replace('/', '+'));
   }
 
   async #issue(into: string, purpose: Purpose, name: string, key?: string): Promise<void> {
     const serverName = purpose === 'client' ? findServerName(name) : undefined;
     if (serverName && this.hosts.some((host) => host.toLowerCase() === serverName))
-      throw new Failure(
+      throw new CommandFailure(
         `the certificate of ${name} would pass as the member ${serverName}: rename the service`,
         2,
       );
@@ -393,7 +405,7 @@ export class ClusterFolder {
     const authority = this.#readAuthority(signer);
     const { subject, validTo } = new X509Certificate(authority.cert);
     if (Date.parse(validTo) <= Date.now())
-      throw new Failure(
+      throw new CommandFailure(
         `the authority ${subject} has expired, and can sign nothing more: replace it with \`musterd cert rotate\``,
       );
     const pair = await issueCertificate(authority, purpose, name, this.#days, key);

@@ -9,7 +9,7 @@ import { pipeline } from 'node:stream/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseEnv } from 'node:util';
 import type { Environment } from '@muster/base';
-import { Failure, readInputFile } from '@muster/cli/command-line';
+import { CommandFailure, readInputFile } from '@muster/cli/command-line';
 import { REVOKED_KEYS, readRevokedKeys } from '@muster/server/revoked-keys';
 import { readJson } from '../../client/project.ts';
 import {
@@ -23,7 +23,7 @@ import {
   setVariables,
   TOKEN_SECRET,
 } from './files.ts';
-import { HOST_KEY_FILE, type KeyOptions, planRestoredKeys, readFolderKeys } from './host-keys.ts';
+import { HOST_KEY_FILE, type HostKeyOptions, planRestoredKeys, readFolderKeys } from './host-keys.ts';
 
 const USER = 'muster';
 const ENV_FILE = '/etc/etcd.env';
@@ -50,12 +50,12 @@ const listData = (directory: string) =>
 function run(command: string, args: readonly string[], options: SpawnSyncOptions = {}): string {
   const { status, stdout, stderr, error } = spawnSync(command, args, { ...options, encoding: 'utf8' });
   if (status === 0) return stdout.trim();
-  throw new Failure(error?.message ?? (stderr.trim() || `${command} ${args.join(' ')} failed`));
+  throw new CommandFailure(error?.message ?? (stderr.trim() || `${command} ${args.join(' ')} failed`));
 }
 
 function requireRoot(): void {
   if (process.getuid?.() !== 0)
-    throw new Failure('this needs root: run it with sudo, on the host of a member');
+    throw new CommandFailure('this needs root: run it with sudo, on the host of a member');
   process.umask(0o022);
 }
 
@@ -144,7 +144,7 @@ function compareAuthorities(folder: string) {
 }
 
 async function checkHost(folder: string, given: Environment): Promise<void> {
-  const refuse = (why: string) => new Failure(`The member was not installed, because ${why}`);
+  const refuse = (why: string) => new CommandFailure(`The member was not installed, because ${why}`);
   const { ETCD_NAME: name = '' } = given;
   const authority = readIfThere(join(CERTIFICATES, 'peer-ca.pem'));
   const { isSameCluster, isOutdated } = compareAuthorities(folder);
@@ -225,7 +225,7 @@ export async function recover(): Promise<void> {
   requireRoot();
   const env = fs.existsSync(ENV_FILE) ? readEnvironment(ENV_FILE) : {};
   if (readMemberId(env) === undefined)
-    throw new Failure(
+    throw new CommandFailure(
       "this host has no member's data: run this on a host that has, or restore a backup if none has",
     );
   if (!isActive()) {
@@ -247,15 +247,15 @@ export async function refuseSplit(env: Environment): Promise<void> {
   const remedy =
     'While most members run, use `musterd cluster replace`. Otherwise stop all but the one with the newest data.';
   if ((await askMember(env, '/readyz/linearizable_read'))?.ok)
-    throw new Failure(`Nothing was changed, because this member has a majority.\n${remedy}`);
+    throw new CommandFailure(`Nothing was changed, because this member has a majority.\n${remedy}`);
 
   for (const [, name, url = ''] of (env.ETCD_INITIAL_CLUSTER ?? '').matchAll(/([^,=]+)=([^,]+)/g))
     if (name !== env.ETCD_NAME && (await isListening(url)))
-      throw new Failure(`Nothing was changed, because the member ${name} still runs.\n${remedy}`);
+      throw new CommandFailure(`Nothing was changed, because the member ${name} still runs.\n${remedy}`);
 
   // The file lacks the members that were added later.
   if ((await readMetric(env, 'etcd_network_active_peers')) > 0)
-    throw new Failure(
+    throw new CommandFailure(
       `Nothing was changed, because another member still runs, which \`musterd doctor\` names.\n${remedy}`,
     );
 }
@@ -286,7 +286,7 @@ function startAlone(): void {
   }
 }
 
-type RestoreOptions = KeyOptions & {
+type RestoreOptions = HostKeyOptions & {
   /** The new cluster's token. */
   readonly token: string;
   /** The new cluster's members, if they are not those in the settings. */
@@ -308,13 +308,13 @@ export async function restore(
   const text = readIfThere(ENV_FILE);
   const user = run('systemctl', ['show', '--value', '--property=User', 'muster']);
   if (text === undefined || user === '')
-    throw new Failure(
+    throw new CommandFailure(
       'no member is installed here: first run install.sh --no-start from the folder of this host',
     );
   const former = readEnvironment(ENV_FILE);
-  if (!former.ETCD_DATA_DIR) throw new Failure(`expected ETCD_DATA_DIR in ${ENV_FILE}`);
+  if (!former.ETCD_DATA_DIR) throw new CommandFailure(`expected ETCD_DATA_DIR in ${ENV_FILE}`);
   if (token === former.ETCD_INITIAL_CLUSTER_TOKEN)
-    throw new Failure(
+    throw new CommandFailure(
       `this member has the token ${token} already: choose a new one, and restore all members`,
       2,
     );
@@ -394,7 +394,7 @@ function restoreData(backup: string, env: Environment, owner: Owner): void {
     snapshot('restore', backup, '--keep-users', ...flags);
   } catch (error) {
     putBack();
-    throw new Failure(
+    throw new CommandFailure(
       `${(error as Error).message}\nNothing was restored, and the former data is back in its place.`,
     );
   }
@@ -441,7 +441,7 @@ async function startMember(env: Environment, { mayFound = false } = {}): Promise
     await delay(POLL_MS);
   }
   const log = run('journalctl', ['--unit=muster', '--lines=15', '--output=cat', '--no-pager']);
-  throw new Failure(
+  throw new CommandFailure(
     `${log}\n${name} does not serve. Above is the end of its log, from \`journalctl -u muster\`.`,
   );
 }

@@ -2,7 +2,7 @@
 import { rmSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { idText } from '@muster/base';
-import { Failure } from '@muster/cli/command-line';
+import { CommandFailure } from '@muster/cli/command-line';
 import { KvError, toServiceRole } from '@muster/contract';
 import { clusterAdmin } from '@muster/server/cluster-admin';
 import { formatUrl, readHost } from './files.ts';
@@ -23,15 +23,15 @@ export async function addMember(folder: ClusterFolder, host: string, replaced?: 
   // The member that leaves may hang, or stop before it has answered.
   const others = folder.hosts.filter((other) => other !== replaced && other !== host);
   if (others.length === 0)
-    throw new Failure('no other member has the data: add one first, or restore a backup');
+    throw new CommandFailure('no other member has the data: add one first, or restore a backup');
   const MUSTER_ENDPOINTS = others.map((other) => formatUrl(other, 2379)).join(',');
   const admin = clusterAdmin({ ...folder.adminVariables, MUSTER_ENDPOINTS }, undefined);
   let members = await retry('listed', () => admin.members());
   const find = (name?: string) => members.find(({ peerUrls }) => peerUrls.map(readHost).includes(name ?? ''));
   if (replaced !== undefined && !find(replaced) && !folder.hosts.includes(replaced))
-    throw new Failure(`${replaced} has no member: expected one of ${folder.hosts.join(', ')}`, 2);
+    throw new CommandFailure(`${replaced} has no member: expected one of ${folder.hosts.join(', ')}`, 2);
   if (host !== replaced && find(host)?.clientUrls.length)
-    throw new Failure(`${host} has a member already`, 2);
+    throw new CommandFailure(`${host} has a member already`, 2);
   await folder.writeHost(host, { ETCD_INITIAL_CLUSTER_STATE: 'existing' });
   const old = find(replaced);
   if (old && (host !== replaced || old.clientUrls.length > 0)) {
@@ -56,7 +56,8 @@ export async function promoteMember(folder: ClusterFolder, host: string): Promis
 
   const members = await retry('listed', () => admin.members());
   const member = members.find(({ peerUrls }) => peerUrls.map(readHost).includes(host));
-  if (!member) throw new Failure(`${host} has no member: first run \`musterd cluster add ${host}\``, 2);
+  if (!member)
+    throw new CommandFailure(`${host} has no member: first run \`musterd cluster add ${host}\``, 2);
   if (member.isLearner) await retry('promoted', () => admin.promote(member.id));
 }
 
@@ -96,7 +97,7 @@ async function retry<T>(what: string, call: () => Promise<T>): Promise<T> {
           code === 'LEARNER_NOT_READY'
             ? 'Install its folder on its host, or let it catch up, and repeat this command.'
             : 'Bring the other members up, and repeat this command. If most are lost, run `sudo musterd cluster recover` on a host that is left.';
-        throw new Failure(`no member could be ${what}: ${message}\n${remedy}`);
+        throw new CommandFailure(`no member could be ${what}: ${message}\n${remedy}`);
       }
       if (attempt === 1) process.stderr.write(`Waiting for the other members: ${message}\n`);
       await delay(1000);

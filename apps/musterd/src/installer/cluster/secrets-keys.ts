@@ -1,7 +1,7 @@
 /** The keys of the secrets in the cluster's folder, and their rotation. */
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { Failure } from '@muster/cli/command-line';
+import { CommandFailure } from '@muster/cli/command-line';
 import { Keyring, readKeyFile } from '@muster/cli/secrets-keys';
 import { replaceFile, SECRETS_KEY } from './files.ts';
 
@@ -32,7 +32,9 @@ export class FolderKeys {
       .map((folder) => join(folder, SECRETS_KEY))
       .find(existsSync);
     if (left === undefined) return new Keyring();
-    throw new Failure(`${this.path} is missing: put it back from your copy, or else copy ${left} there`);
+    throw new CommandFailure(
+      `${this.path} is missing: put it back from your copy, or else copy ${left} there`,
+    );
   }
 
   /** Writes a first key for a cluster that has no members yet. */

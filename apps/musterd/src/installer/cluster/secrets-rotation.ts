@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { json } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
-import { Failure } from '@muster/cli/command-line';
+import { CommandFailure } from '@muster/cli/command-line';
 import type { SecretsKeys } from '@muster/contract';
 import { formatUrl } from './files.ts';
 import type { ClusterFolder } from './folder.ts';
@@ -14,7 +14,7 @@ const POLL_MS = 1000;
 /** A server notices a new file within the first number of polls, and the secrets are encrypted anew within the second. */
 const POLLS_MAX = { key: 3, encryption: 90 };
 
-/** Resolves with the number of secrets. Rejects with `Failure` if a server lacks the newest key, or a secret still needs another. */
+/** Resolves with the number of secrets. Rejects with `CommandFailure` if a server lacks the newest key, or a secret still needs another. */
 export async function awaitNewestKey(folder: ClusterFolder): Promise<number> {
   const { newest, ids } = folder.secretsKeys.readAll();
   for (let polls = 1; ; polls++) {
@@ -27,7 +27,7 @@ export async function awaitNewestKey(folder: ClusterFolder): Promise<number> {
 
     if (lacking.length > 0 && polls >= POLLS_MAX.key) throw refuseLacking(lacking);
     if (polls >= POLLS_MAX.encryption)
-      throw new Failure(
+      throw new CommandFailure(
         'No key was retired, because the servers have not encrypted everything anew yet.\n' +
           'Mend what `musterd doctor` finds, and repeat this command.',
       );
@@ -35,11 +35,11 @@ export async function awaitNewestKey(folder: ClusterFolder): Promise<number> {
   }
 }
 
-function refuseLacking(servers: SecretsKeys['servers']): Failure {
+function refuseLacking(servers: SecretsKeys['servers']): CommandFailure {
   const lines = servers.map(
     ({ server, problem = 'its file is an earlier one' }) => `  ${server}: ${problem}\n`,
   );
-  return new Failure(
+  return new CommandFailure(
     `No key was retired, because these servers do not show the new one:\n${lines.join('')}` +
       "Copy each member's folder to its host and run its install.sh, give each gateway the secrets-key of such a folder, and repeat this command.",
   );
@@ -67,7 +67,7 @@ async function readStatus({ hosts, adminVariables }: ClusterFolder): Promise<Sec
       problems.push(`  ${host}: ${(error as Error).message.trim()}`);
     }
   }
-  throw new Failure(
+  throw new CommandFailure(
     `No key was retired, because no member tells the keys of the servers:\n${problems.join('\n')}`,
   );
 }

@@ -1,6 +1,6 @@
 /** The source for `musterd sync cluster`: another Muster's own instances, from one subscription. */
 import { sleep } from '@muster/base';
-import { Failure } from '@muster/cli/command-line';
+import { CommandFailure } from '@muster/cli/command-line';
 import {
   type Instance,
   isLocal,
@@ -19,19 +19,19 @@ import {
   type SessionBatch,
   SOCKET_CONTEXTS,
   type SocketContext,
-  Subscription,
+  WatchSubscription,
 } from '@muster/sdk/subscription';
 import { hasAddress, INSTANCE_FIELDS, instanceIdentity, isServing, NAME_FIELDS } from '@muster/services';
 import { formatClientName } from '../../client/registry-client.ts';
-import { Drains } from './drains.ts';
+import { ImportedDrains } from './drains.ts';
 import {
   describeText,
   IMPORTED_FIELDS,
-  type Invocation,
+  type ImportSource,
   type Sink,
-  type Source,
   type SourceCommand,
   type SourceInstance,
+  type SourceInvocation,
 } from './source.ts';
 
 /**
@@ -87,7 +87,7 @@ export const CLUSTER: SourceCommand = {
 };
 
 /** The login for the local registry must never go to the other cluster, so the other cluster's login has variables of its own. */
-function openCluster({ muster, ns, values }: Invocation): Source {
+function openCluster({ muster, ns, values }: SourceInvocation): ImportSource {
   const env: Record<string, string | undefined> = {};
   for (const flag of [...Object.keys(LOGIN_FIELDS), 'from-password', 'from-token']) {
     const variable = `MUSTER_${flag.toUpperCase().replaceAll('-', '_')}`;
@@ -119,7 +119,7 @@ function openCluster({ muster, ns, values }: Invocation): Source {
       },
     };
   } catch (error) {
-    throw new Failure(
+    throw new CommandFailure(
       (error as Error).message.replaceAll('MUSTER_', 'MUSTER_FROM_').replace(/^endpoints/, '--from'),
       2,
     );
@@ -145,7 +145,7 @@ class ClusterReflector {
   readonly #local: StatusResource;
   readonly #sink: Sink;
   readonly #signal: AbortSignal;
-  readonly #drains: Drains;
+  readonly #drains: ImportedDrains;
   readonly #attempts = new Set<Attempt>();
   /** The translated instances at `#position`, by their identities. */
   readonly #known = new Map<string, SourceInstance>();
@@ -160,7 +160,7 @@ class ClusterReflector {
     this.#local = local;
     this.#sink = sink;
     this.#signal = signal;
-    this.#drains = new Drains({
+    this.#drains = new ImportedDrains({
       muster: options.muster,
       signal,
       flush: () => sink.flush(),
@@ -215,7 +215,7 @@ class ClusterReflector {
       this.#report();
     });
     const selection = { service: { name: '*', ns, cluster: LOCAL_CLUSTER, calls: true } };
-    const subscription = new Subscription<Instance, ServiceEvent>(
+    const subscription = new WatchSubscription<Instance, ServiceEvent>(
       {
         connection,
         clock: nodeClock,

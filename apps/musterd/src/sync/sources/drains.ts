@@ -28,7 +28,7 @@ type DrainsOptions = {
   readonly onChange: () => void;
 };
 
-export class Drains {
+export class ImportedDrains {
   readonly #options: DrainsOptions;
   readonly #pending = new Map<string, Pending>();
   /** The services that have unknown callers, each with the timer that ends that. */

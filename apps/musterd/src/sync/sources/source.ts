@@ -2,7 +2,7 @@
 
 import { INSTANCE_FIELD_NAMES } from '@muster/contract';
 import type { Client } from '@muster/sdk';
-import type { Field, Fields, StoredInstance } from '@muster/services';
+import type { Fields, InstanceField, StoredInstance } from '@muster/services';
 
 /** A `load` changes too often, and lanes, leases, checks and load probes are the origin's business. */
 const NOT_IMPORTED = ['lane', 'load', 'loadProbes', 'ttl', 'leaseId', 'permanent', 'check'] as const;
@@ -39,13 +39,13 @@ export type Sink = {
   flush(): Promise<void>;
 };
 
-export type Source = {
+export type ImportSource = {
   /** Follows the source through any outage, and resolves when the signal has fired. It is called once for each term. */
   run(sink: Sink, signal: AbortSignal): Promise<void>;
 };
 
 /** `muster` is the client of the local registry. `values` has the fields that were given as flags, and the origin's `name`. */
-export type Invocation = {
+export type SourceInvocation = {
   readonly muster: Client;
   readonly ns: string;
   readonly values: Readonly<Record<string, unknown>>;
@@ -57,11 +57,11 @@ export type SourceCommand = {
   readonly summary: string;
   readonly fields: Fields;
   readonly required?: readonly string[];
-  /** Throws a `Failure` if the flags cannot work. */
-  open(invocation: Invocation): Source;
+  /** Throws a `CommandFailure` if the flags cannot work. */
+  open(invocation: SourceInvocation): ImportSource;
 };
 
-export const describeText = (help: string): Field => ({
+export const describeText = (help: string): InstanceField => ({
   type: 'text',
   expected: 'a text',
   accepts: Boolean,

@@ -1,6 +1,6 @@
 /** Writes the changes that clients ask for. A change begins as an offer, and its rollout decides the rest. */
 import { type ConfigDrift, type ConfigFormat, KvError, toBase64 } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import { type PlanOptions, startProgress } from '../../progress/plan.ts';
 import { type ApplyPlan, ApplyPlanner, type ApplyRequest, planClaims } from '../apply.ts';
 import { type Edit, findRollbackTarget, getLayerOfFile, loadContent, parseFiles } from '../edits.ts';
@@ -9,9 +9,9 @@ import { describeLayer, type LayerId, toLayerId, toLayerKey } from '../layer-id.
 import { cut } from '../own-store.ts';
 import type { PlainKeys, StoreParts } from '../parts.ts';
 import { createPatcher, writeInTurn } from '../patches.ts';
-import { type Change, signVersions, type Version } from '../records.ts';
+import { type ChangeRecord, type LayerVersion, signVersions } from '../records.ts';
 import { findCandidate } from '../table.ts';
-import type { Draft } from '../writer.ts';
+import type { ChangeDraft } from '../writer.ts';
 import { Drafter, type Intent } from './drafts.ts';
 import { type Effects, listEffects } from './effects.ts';
 
@@ -26,7 +26,7 @@ export type WriteOptions = PlanOptions & {
    * The write of one layer fails unless this accepts the version that it would replace: that of the change under way, or else the
    * current one. The version has no hashes if the client may not read its value.
    */
-  readonly precondition?: ((latest: Version | undefined, isUnderWay: boolean) => boolean) | undefined;
+  readonly precondition?: ((latest: LayerVersion | undefined, isUnderWay: boolean) => boolean) | undefined;
 };
 
 export type DeleteOptions = WriteOptions & {
@@ -42,15 +42,15 @@ export type LayerText = LayerId & {
 };
 
 /** What a write has led to. */
-export type Written =
-  | { readonly kind: 'offered'; readonly change: Change }
-  | { readonly kind: 'planned'; readonly draft: Draft; readonly effects: Effects }
+export type WriteOutcome =
+  | { readonly kind: 'offered'; readonly change: ChangeRecord }
+  | { readonly kind: 'planned'; readonly draft: ChangeDraft; readonly effects: Effects }
   /** `layers` are the current versions of the layers that were named. */
-  | { readonly kind: 'unchanged'; readonly layers: readonly Version[] };
+  | { readonly kind: 'unchanged'; readonly layers: readonly LayerVersion[] };
 
 export type CommandHost = Pick<Intent, 'findAhead'> & {
   /** Resolves with the login that makes a call, or with `undefined` if there are no users. */
-  readonly identify: (call: CallOptions) => Promise<string | undefined>;
+  readonly identify: (call: EtcdCallOptions) => Promise<string | undefined>;
 };
 
 type Request = Pick<Intent, 'listEdits' | 'owner'> & {
@@ -77,8 +77,8 @@ export class ConfigCommands {
   async set(
     { format, text, secret, ...layer }: LayerText,
     options: WriteOptions,
-    call: CallOptions,
-  ): Promise<Written> {
+    call: EtcdCallOptions,
+  ): Promise<WriteOutcome> {
     const id = toLayerId(layer);
     await this.#parts.access.checkPublish([id], call);
     const content = typeof text === 'string' ? { text } : { textBase64: toBase64(text) };
@@ -92,15 +92,15 @@ export class ConfigCommands {
     id: LayerId,
     patch: string,
     options: WriteOptions,
-    call: CallOptions,
+    call: EtcdCallOptions,
     signal?: AbortSignal,
-  ): Promise<Written> {
+  ): Promise<WriteOutcome> {
     const { now, dryRun, precondition } = options;
     await this.#parts.access.checkPublish([id], call);
 
     const patchLayer = createPatcher(this.#parts, id, patch, call);
     const mayWait = !dryRun && !precondition;
-    const yieldsTo = ({ progress }: Change): boolean => mayWait && (!now || progress.plan.now === true);
+    const yieldsTo = ({ progress }: ChangeRecord): boolean => mayWait && (!now || progress.plan.now === true);
     return writeInTurn(this.#parts, id, { yieldsTo, signal }, (requireFree) => {
       const listEdits = (): Promise<Edit[]> => {
         requireFree();
@@ -114,8 +114,8 @@ export class ConfigCommands {
   async apply(
     request: ApplyRequest,
     options: WriteOptions,
-    call: CallOptions,
-  ): Promise<Written & Pick<ApplyPlan, 'drift'>> {
+    call: EtcdCallOptions,
+  ): Promise<WriteOutcome & Pick<ApplyPlan, 'drift'>> {
     const { access } = this.#parts;
     const { owner } = request;
     const ids = request.files.map(getLayerOfFile);
@@ -148,7 +148,7 @@ export class ConfigCommands {
   async #filterVisible(
     drift: readonly ConfigDrift[],
     named: readonly LayerId[],
-    call: CallOptions,
+    call: EtcdCallOptions,
   ): Promise<ConfigDrift[]> {
     if (drift.length === 0) return [];
 
@@ -157,7 +157,7 @@ export class ConfigCommands {
     return drift.filter((layer) => keys.has(toLayerKey(layer)));
   }
 
-  async delete(id: LayerId, options: DeleteOptions, call: CallOptions): Promise<Written> {
+  async delete(id: LayerId, options: DeleteOptions, call: EtcdCallOptions): Promise<WriteOutcome> {
     const { table, access } = this.#parts;
     await access.checkPublish([id], call);
 
@@ -174,8 +174,8 @@ export class ConfigCommands {
     id: LayerId,
     number: number | undefined,
     options: WriteOptions,
-    call: CallOptions,
-  ): Promise<Written> {
+    call: EtcdCallOptions,
+  ): Promise<WriteOutcome> {
     const { store, table, texts, access } = this.#parts;
     await access.checkPublish([id], call);
 
@@ -195,7 +195,7 @@ export class ConfigCommands {
     return this.#write({ action: 'rollback', ids: [id], listEdits }, { ...options, skipsTrial: true }, call);
   }
 
-  async #write(request: Request, options: WriteOptions, call: CallOptions): Promise<Written> {
+  async #write(request: Request, options: WriteOptions, call: EtcdCallOptions): Promise<WriteOutcome> {
     const { store, table } = this.#parts;
     const progress = startProgress(options, store.clock.wallMs());
     const by = await this.#host.identify(call);
@@ -234,7 +234,7 @@ export class ConfigCommands {
     if (!draft)
       return { kind: 'unchanged', layers: drafter.edits.flatMap((edit) => table.getCurrent(edit) ?? []) };
 
-    const change = table.getChange((draft as Draft).proposal.id);
+    const change = table.getChange((draft as ChangeDraft).proposal.id);
     if (!change)
       throw new KvError('CONFLICT', {
         detail: 'the store was restored or wiped, and no longer has this change',
@@ -257,7 +257,11 @@ export class ConfigCommands {
     throw new KvError('PRECONDITION_FAILED', { detail });
   }
 
-  #log(action: string, { id, by, for: actsFor, note, layers, order }: Change, { source }: CallOptions): void {
+  #log(
+    action: string,
+    { id, by, for: actsFor, note, layers, order }: ChangeRecord,
+    { source }: EtcdCallOptions,
+  ): void {
     const named = layers.slice(0, LOGGED_MAX).map((layer) => `${toLayerKey(layer)}@${layer.version}`);
     const more = layers.length - named.length || undefined;
     const address = source?.replace(/^::ffff:(?=.*\.)/, '');
@@ -277,7 +281,7 @@ export class ConfigCommands {
 }
 
 /** Completes a sentence about a layer whose precondition has failed. */
-function describeLatest(latest: Version | undefined, open: Change | undefined): string {
+function describeLatest(latest: LayerVersion | undefined, open: ChangeRecord | undefined): string {
   if (!latest) return 'does not exist';
 
   const { by, for: actsFor } = open ?? latest;

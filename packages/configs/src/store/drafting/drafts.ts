@@ -1,17 +1,17 @@
 /** Turns a client's edits into a change: it checks permissions, spreads secrecy, leaves out what is unchanged, and numbers the rest. */
 import type { Prng } from '@muster/base';
 import { type ConfigFields, KvError, unless } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import { OPEN_CHANGES_MAX } from '../../progress/plan.ts';
-import type { Progress } from '../../progress/progress.ts';
+import type { ChangeProgress } from '../../progress/progress.ts';
 import { hideDigests, inheritTokens } from '../digests.ts';
 import { type Edit, loadContent } from '../edits.ts';
 import { describeLayer, type LayerId, toLayerId, toLayerKey } from '../layer-id.ts';
 import { cut } from '../own-store.ts';
 import type { StoreParts } from '../parts.ts';
-import { type Authorship, type Change, findFallback, type Version } from '../records.ts';
+import { type Authorship, type ChangeRecord, findFallback, type LayerVersion } from '../records.ts';
 import { measureText } from '../texts.ts';
-import type { Draft } from '../writer.ts';
+import type { ChangeDraft } from '../writer.ts';
 import { refuseExposedSecrets } from './exposure.ts';
 import { checkDraft } from './stacks.ts';
 
@@ -23,9 +23,9 @@ const LOADED_AT_ONCE = 50;
 
 /** What a client asks for. */
 export type Intent = Authorship & {
-  readonly call: CallOptions;
+  readonly call: EtcdCallOptions;
   /** The progress with which the change begins. */
-  readonly progress: Progress;
+  readonly progress: ChangeProgress;
   /** Lists the edits for the table's present state. */
   readonly listEdits: () => readonly Edit[] | Promise<readonly Edit[]>;
   /** Throws if the edits must not be made. `isHidden` tells the secrets whose values the client may not read. */
@@ -47,7 +47,7 @@ export class Drafter {
   readonly #hidden = new Map<string, boolean>();
   /** The keys of the layers whose present texts have to be written again. */
   #ahead: ReadonlySet<string> | undefined;
-  #latest: { readonly basis: string; readonly draft: Draft } | undefined;
+  #latest: { readonly basis: string; readonly draft: ChangeDraft } | undefined;
 
   /** The client's permission to publish `permitted` has been checked. */
   constructor(parts: StoreParts, intent: Intent, permitted: readonly LayerId[]) {
@@ -57,7 +57,7 @@ export class Drafter {
   }
 
   /** Resolves with `undefined` if nothing would change. The table must be current. */
-  async draft(): Promise<Draft | undefined> {
+  async draft(): Promise<ChangeDraft | undefined> {
     const { table, writer } = this.#parts;
     const asked = await inheritTokens(this.#parts, await this.#intent.listEdits());
     await this.#pauseAfter(asked);
@@ -109,7 +109,7 @@ export class Drafter {
     const keys = new Set(asked.map(toLayerKey));
     const edits = asked.map((edit): Edit => ({ ...edit, secret: secrets.has(edit.name) }));
 
-    const isPublic = ({ secret }: Version) => !secret;
+    const isPublic = ({ secret }: LayerVersion) => !secret;
     for (const version of [...secrets].flatMap((name) => table.listVersions(name).filter(isPublic)))
       if (!keys.has(toLayerKey(version)))
         edits.push({
@@ -160,13 +160,13 @@ export class Drafter {
     }
   }
 
-  async #build(edits: readonly Edit[], replaced: readonly Change[]): Promise<Draft> {
+  async #build(edits: readonly Edit[], replaced: readonly ChangeRecord[]): Promise<ChangeDraft> {
     const { store } = this.#parts;
     const { by, for: actsFor, note, owner, progress, call } = this.#intent;
     await refuseExposedSecrets(this.#parts, edits, call);
 
     const id = createChangeId(store.session.context.prng);
-    const layers: Version[] = [];
+    const layers: LayerVersion[] = [];
     const charsMax = FIELDS_CHARS_MAX / Math.max(edits.length, 100);
     for (const some of cut(edits, LOADED_AT_ONCE)) {
       const fields = await Promise.all(some.map((edit) => this.#summarize(edit, charsMax)));
@@ -192,7 +192,7 @@ export class Drafter {
     return worker.run(this.#intent.call, 'summarize', before, after, { shows, charsMax });
   }
 
-  #toVersion(edit: Edit, textId: string): Version {
+  #toVersion(edit: Edit, textId: string): LayerVersion {
     const { table, writer } = this.#parts;
     const { content, restores, applied, purges } = edit;
     const previous = table.getPromoted(edit);

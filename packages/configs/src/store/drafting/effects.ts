@@ -1,20 +1,24 @@
 /** Tells what a dry run would change for the readers of each namespace. */
 import type { ConfigEffect, ConfigRollout } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import type { Disclosure } from '../../worker/comparisons.ts';
 import { ANSWER_ROOM, divideRoom } from '../../worker/room.ts';
 import { type LayerId, toLayerId, toLayerKey } from '../layer-id.ts';
 import type { StoreParts } from '../parts.ts';
-import type { Version } from '../records.ts';
-import type { Draft } from '../writer.ts';
+import type { LayerVersion } from '../records.ts';
+import type { ChangeDraft } from '../writer.ts';
 
 export type Effects = Pick<ConfigRollout, 'effects' | 'moreEffects'>;
 
 /** The versions that the readers in one place merge now, and those that they would merge. */
-type Shift = { readonly place: LayerId; readonly before: Version[]; readonly after: Version[] };
+type Shift = { readonly place: LayerId; readonly before: LayerVersion[]; readonly after: LayerVersion[] };
 
 /** Leaves out the namespaces whose value stays the same, and those with a layer that the client may not read. */
-export async function listEffects(parts: StoreParts, draft: Draft, call: CallOptions): Promise<Effects> {
+export async function listEffects(
+  parts: StoreParts,
+  draft: ChangeDraft,
+  call: EtcdCallOptions,
+): Promise<Effects> {
   const { texts, worker } = parts;
   const shifts = await listShifts(parts, draft, call);
   const compared = shifts.slice(0, ANSWER_ROOM.rows);
@@ -33,7 +37,11 @@ export async function listEffects(parts: StoreParts, draft: Draft, call: CallOpt
   return { effects, ...(moreEffects > 0 && { moreEffects }) };
 }
 
-async function listShifts(parts: StoreParts, { proposal }: Draft, call: CallOptions): Promise<Shift[]> {
+async function listShifts(
+  parts: StoreParts,
+  { proposal }: ChangeDraft,
+  call: EtcdCallOptions,
+): Promise<Shift[]> {
   const { table, access } = parts;
   const names = new Set(proposal.layers.map(({ name }) => name));
   const all = [...[...names].flatMap((name) => table.listVersions(name)), ...proposal.layers];
@@ -56,7 +64,7 @@ async function listShifts(parts: StoreParts, { proposal }: Draft, call: CallOpti
 async function chooseDisclosure(
   { access }: StoreParts,
   { before, after }: Shift,
-  call: CallOptions,
+  call: EtcdCallOptions,
 ): Promise<Disclosure> {
   for (const version of before)
     if (version.secret && !(await access.mayReadSecret(version, call))) return 'existence';

@@ -1,18 +1,18 @@
 /** Refuses a secret that others could read all the same. */
 import { KvError, unless } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import type { Content, Edit } from '../edits.ts';
 import { readHistory } from '../history.ts';
 import { describeLayer, isDefaultLayer, type LayerId, toDefaultLayer, toLayerKey } from '../layer-id.ts';
 import { toPlainKey } from '../own-store.ts';
 import type { StoreParts } from '../parts.ts';
-import type { Version } from '../records.ts';
+import type { LayerVersion } from '../records.ts';
 
 /** `edits` have all layers of a name that becomes a secret, also those that are written again as they are. */
 export async function refuseExposedSecrets(
   parts: StoreParts,
   edits: readonly Edit[],
-  call: CallOptions,
+  call: EtcdCallOptions,
 ): Promise<void> {
   const { table, access } = parts;
   const secrets = edits.filter(({ secret, content }) => secret && content);
@@ -32,7 +32,7 @@ async function wasPublic(
   parts: StoreParts,
   id: LayerId,
   content: Content,
-  call: CallOptions,
+  call: EtcdCallOptions,
 ): Promise<boolean> {
   for await (const json of listPublicValues(parts, id, call))
     if (await parts.worker.run(call, 'changesNoField', json, content.json)) return true;
@@ -40,10 +40,14 @@ async function wasPublic(
 }
 
 /** Yields the JSON of what a layer, and the default layer beneath it, have shown to all who may read the name. */
-async function* listPublicValues(parts: StoreParts, id: LayerId, call: CallOptions): AsyncGenerator<string> {
+async function* listPublicValues(
+  parts: StoreParts,
+  id: LayerId,
+  call: EtcdCallOptions,
+): AsyncGenerator<string> {
   const { store, table, texts, worker } = parts;
   const base = toDefaultLayer(id.name);
-  const isPublic = ({ secret, hash }: Version): boolean => !secret && hash !== undefined;
+  const isPublic = ({ secret, hash }: LayerVersion): boolean => !secret && hash !== undefined;
   for (const layer of new Map([id, base].map((layer) => [toLayerKey(layer), layer])).values())
     for (const version of table.getHead(layer) ? await readHistory(store, table, layer) : [])
       if (isPublic(version)) yield (await texts.load(version)).json;

@@ -1,21 +1,25 @@
 /** Refuses a change after which the layers of a name would not do what their authors mean. */
 import { KvError } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
-import { ConfigMistake, type StackedLayer } from '../../values/index.ts';
+import type { EtcdCallOptions } from '@muster/kv';
+import { ConfigTextError, type StackedLayer } from '../../values/index.ts';
 import { toLayerId, toLayerKey } from '../layer-id.ts';
 import type { StoreParts } from '../parts.ts';
-import type { Version } from '../records.ts';
-import type { Draft } from '../writer.ts';
+import type { LayerVersion } from '../records.ts';
+import type { ChangeDraft } from '../writer.ts';
 
 /** One task checks stacks with about this much text, so that it ends well within the worker's limits. */
 const TASK_BYTES = 2 * 1024 * 1024;
 const TASK_STACKS_MAX = 200;
 
 /** Rejects with BAD_REQUEST. */
-export async function checkDraft(parts: StoreParts, draft: Draft, call: CallOptions): Promise<void> {
+export async function checkDraft(
+  parts: StoreParts,
+  draft: ChangeDraft,
+  call: EtcdCallOptions,
+): Promise<void> {
   const { table, texts, worker } = parts;
   // A rollback must always be possible, and a secret's other layers are written again as they are.
-  const isChanged = (version: Version) =>
+  const isChanged = (version: LayerVersion) =>
     !version.deleted && !version.restores && version.sourceHash !== table.getCurrent(version)?.sourceHash;
   const changed = new Set(draft.proposal.layers.filter(isChanged));
 
@@ -30,7 +34,7 @@ export async function checkDraft(parts: StoreParts, draft: Draft, call: CallOpti
     );
     const loadedStacks = stacks.map((stack) => stack.map((version) => layers.get(version) as StackedLayer));
     await worker.run(call, 'checkStacks', loadedStacks).catch((error) => {
-      if (!(error instanceof ConfigMistake)) throw error;
+      if (!(error instanceof ConfigTextError)) throw error;
       const detail = versions.some(({ secret }) => secret) ? error.namelessMessage : error.message;
       throw new KvError('BAD_REQUEST', { detail });
     });
@@ -38,11 +42,15 @@ export async function checkDraft(parts: StoreParts, draft: Draft, call: CallOpti
 }
 
 /** Lists what the readers of each namespace and lane would merge, if that has a changed layer and another one. */
-function listStacks({ table }: StoreParts, { proposal }: Draft, changed: ReadonlySet<Version>): Version[][] {
+function listStacks(
+  { table }: StoreParts,
+  { proposal }: ChangeDraft,
+  changed: ReadonlySet<LayerVersion>,
+): LayerVersion[][] {
   const proposed = Map.groupBy(proposal.layers, ({ name }) => name);
   const names = new Set(Array.from(changed, ({ name }) => name));
   return [...names].flatMap((name) => {
-    const layers = proposed.get(name) as Version[];
+    const layers = proposed.get(name) as LayerVersion[];
     const places = new Map(
       [...table.listVersions(name), ...layers].map((layer) => [toLayerKey(layer), toLayerId(layer)]),
     );
@@ -56,8 +64,8 @@ function listStacks({ table }: StoreParts, { proposal }: Draft, changed: Readonl
 }
 
 /** The lowest layer of a stack is not counted if the stack before it has the same. */
-function groupStacks(stacks: readonly Version[][]): Version[][][] {
-  const groups: Version[][][] = [];
+function groupStacks(stacks: readonly LayerVersion[][]): LayerVersion[][][] {
+  const groups: LayerVersion[][][] = [];
   let bytes = 0;
   for (const stack of stacks) {
     const group = groups.at(-1);

@@ -1,8 +1,8 @@
 /** The variables of merged layers, and what each `${NAME}` in a `.env` among them refers to. */
 import { extendPath } from '@muster/contract';
 import { type Leaf, putLeaf } from '../syntax/flat.ts';
-import { ConfigMistake, describeField, markName } from '../syntax/mistake.ts';
-import { type Collection, type Field, isNull, type Node } from '../syntax/syntax.ts';
+import { ConfigTextError, describeField, markName } from '../syntax/mistake.ts';
+import { type CollectionNode, isNull, type SyntaxField, type SyntaxNode } from '../syntax/syntax.ts';
 import type { EnvScalar } from './read-env.ts';
 
 export type Assignment = Leaf & {
@@ -26,7 +26,7 @@ const REFERENCE = /\$\{?([A-Za-z_]\w*)/g;
  * Lists the assignments in the order of their layers and lines. A reference means the merged value, but within one layer it means
  * the latest line before it. So `URL=${HOST}/a` follows a layer's `HOST`, and a layer's `FLAGS="${FLAGS} -v"` adds to the default.
  */
-export function listAssignments(merged: Node, layers: readonly Node[]): Assignment[] {
+export function listAssignments(merged: SyntaxNode, layers: readonly SyntaxNode[]): Assignment[] {
   const finals = new Map<string, Assignment>();
   const leaves = listLeaves(merged);
   for (const [name, { path, field }] of leaves) {
@@ -69,27 +69,27 @@ function chooseReferent(
 }
 
 function byPosition({ field: a }: Assignment, { field: b }: Assignment): number {
-  const findOffset = ({ node, place }: Field) =>
+  const findOffset = ({ node, place }: SyntaxField) =>
     node.origin.format === 'env' ? (place?.start ?? Infinity) : 0;
   return a.node.origin.rank - b.node.origin.rank || findOffset(a) - findOffset(b) || 0;
 }
 
 /** Lists the assignments of a `.env`, also those of a repeated name. */
-export function listLines(layer: Node): [name: string, Field][] {
+export function listLines(layer: SyntaxNode): [name: string, SyntaxField][] {
   if (layer.origin.format !== 'env') return [];
-  return ((layer as Collection).entries ?? []).map((field) => [
+  return ((layer as CollectionNode).entries ?? []).map((field) => [
     (field.key as string).replace('export ', ''),
     field,
   ]);
 }
 
 /** `limits.rate` is `LIMITS_RATE`, and a list is one variable. A name from a `.env` stays as it is. */
-function listLeaves(root: Node): Map<string, Leaf> {
+function listLeaves(root: SyntaxNode): Map<string, Leaf> {
   if (root.kind !== 'map')
-    throw new ConfigMistake('the value is not an object, so it has no fields to make variables of');
+    throw new ConfigTextError('the value is not an object, so it has no fields to make variables of');
 
   const leaves = new Map<string, Leaf>();
-  const visit = (name: string, path: string, field: Field): void => {
+  const visit = (name: string, path: string, field: SyntaxField): void => {
     if (field.node.kind !== 'map') {
       if (!isNull(field.node)) checkName(name, path);
       putLeaf(leaves, name, { path, field }, `would both set ${markName(name)}`);
@@ -116,7 +116,7 @@ export function toCapitals(name: string): string {
 
 function checkName(name: string, path: string): void {
   const refuse = (rule: string): never => {
-    throw new ConfigMistake(`${describeField(path)} cannot be a variable, whose name ${rule}`);
+    throw new ConfigTextError(`${describeField(path)} cannot be a variable, whose name ${rule}`);
   };
   if (!/^[A-Za-z_]/.test(name)) refuse('must begin with a letter or _');
   if (name.length > NAME_CHARS_MAX) refuse(`may have ${NAME_CHARS_MAX} characters`);

@@ -14,12 +14,12 @@ import {
   skip,
 } from '../syntax/splices.ts';
 import {
-  type Collection,
+  type CollectionNode,
   compareFields,
-  type Field,
+  type FieldSpan,
   listComments,
-  type Node,
-  type Place,
+  type SyntaxField,
+  type SyntaxNode,
 } from '../syntax/syntax.ts';
 import { readYaml, type YamlSource } from './read-yaml.ts';
 import { writeBlock, writeBlockEntry, writeFlow, writeFlowEntry, writeYaml } from './write-yaml.ts';
@@ -41,13 +41,13 @@ export function closeYaml(original: string): string {
  * In YAML a line can change the meaning of its neighbours, as a blank one does after `|+`. So the result is read again, and a text
  * that cannot be edited in place is written anew, with the spellings of its values.
  */
-export function rewriteYaml(original: string, source: YamlSource, wanted: Node): string {
+export function rewriteYaml(original: string, source: YamlSource, wanted: SyntaxNode): string {
   const edited = applySplices(original, source.text, new YamlEditor(source).edit(wanted));
   const result = orElse(() => readYaml(normalizeText(edited), ANY_LAYER).documents, []);
   return result.length === 1 && areAlike(result[0].node, wanted) ? edited : writeYaml(wanted);
 }
 
-function areAlike(a: Node, b: Node): boolean {
+function areAlike(a: SyntaxNode, b: SyntaxNode): boolean {
   if (a.tag !== b.tag) return false;
   if (a.kind === 'scalar' && b.kind === 'scalar') {
     const toPrimitive = (value: unknown) => (value instanceof JsonText ? Number(value.text) : value);
@@ -73,14 +73,14 @@ class YamlEditor {
   readonly #text: string;
   readonly #splices: Splice[][] = [];
   /** The nodes that no longer stand in the text as they did. An alias of one becomes a copy, so that its value stays. */
-  readonly #changed = new Set<Node>();
+  readonly #changed = new Set<SyntaxNode>();
 
   constructor(source: YamlSource) {
     this.#source = source;
     this.#text = source.text;
   }
 
-  edit(wanted: Node): Splice[] {
+  edit(wanted: SyntaxNode): Splice[] {
     const [root] = this.#source.documents;
     if (!root.place) return insertLines(this.#text, this.#text.length, [writeYaml(wanted).slice(0, -1)]);
     if (root.node === wanted || this.#editEntries(root.node, wanted, { path: '', indent: '' }))
@@ -91,7 +91,7 @@ class YamlEditor {
     return [{ start, end: root.place.end, text: gap + writeYaml(wanted).slice(0, -1) }];
   }
 
-  #editField(old: Field, now: Field, setting: Setting): void {
+  #editField(old: SyntaxField, now: SyntaxField, setting: Setting): void {
     const isSame = old.node === now.node;
     if (isSame && (old.isAlias ? !this.#changed.has(old.node) : old.node.kind === 'scalar')) return;
     if (isSame && this.#changed.size === 0) return;
@@ -102,21 +102,22 @@ class YamlEditor {
   }
 
   /** Returns false if the node has to be replaced as a whole. */
-  #editEntries(old: Node, now: Node, { path, indent: outer }: Setting): boolean {
+  #editEntries(old: SyntaxNode, now: SyntaxNode, { path, indent: outer }: Setting): boolean {
     const changes = compareFields(old, now);
     if (!changes) return old === now;
 
-    const { entries = [], isBracketed, fields } = old as Collection;
+    const { entries = [], isBracketed, fields } = old as CollectionNode;
     const isBlock = outer !== undefined && !isBracketed;
     const names = new Map(changes.common.map((common) => [common[1], common]));
     const hasMergeKey = entries.some(({ key }) => key === '<<');
-    const sharesLine = ({ place }: Field) => findIndent(this.#text, (place as Place).start) === undefined;
+    const sharesLine = ({ place }: SyntaxField) =>
+      findIndent(this.#text, (place as FieldSpan).start) === undefined;
     if (changes.removed.some((field) => hasMergeKey || (isBlock && sharesLine(field)))) return false;
     // A pair in a list, as in `[a: 1]`, has no braces.
     if (!isBlock && !isBracketed && old !== now) return false;
 
     if (old !== now) this.#changed.add(old);
-    const indent = isBlock ? this.#measureIndent(entries[0] as Field) : undefined;
+    const indent = isBlock ? this.#measureIndent(entries[0] as SyntaxField) : undefined;
     for (const entry of entries) {
       const [step = '<<', , wanted = entry] = names.get(entry) ?? [];
       if (names.has(entry) || entry.key === '<<')
@@ -129,19 +130,19 @@ class YamlEditor {
     const added = [...overriding.map(([name, , field]) => [name, field] as const), ...changes.added];
     if (indent === undefined) {
       const written = added.map(([name, field]) => writeFlowEntry(path, name, field));
-      this.#splices.push(editBrackets(this.#text, old as Collection, changes.removed, written));
+      this.#splices.push(editBrackets(this.#text, old as CollectionNode, changes.removed, written));
       return true;
     }
 
     const lines = added.map(([name, field]) => writeBlockEntry(path, name, field, indent));
-    this.#splices.push(changes.removed.map(({ place }) => removeSpan(this.#text, place as Place)));
+    this.#splices.push(changes.removed.map(({ place }) => removeSpan(this.#text, place as FieldSpan)));
     this.#splices.push(this.#addLines(entries, lines));
     return true;
   }
 
   /** Parsers disagree about a block scalar that ends a text without a line feed, so such a one stays the last. */
-  #addLines(entries: readonly Field[], lines: readonly string[]): Splice[] {
-    const { start, end } = (entries.at(-1) as Field).place as Place;
+  #addLines(entries: readonly SyntaxField[], lines: readonly string[]): Splice[] {
+    const { start, end } = (entries.at(-1) as SyntaxField).place as FieldSpan;
     const isOpen = this.#source.openBlock !== undefined && this.#text.indexOf('\n', end) < 0;
     if (!isOpen) return insertLines(this.#text, end, lines);
 
@@ -150,13 +151,13 @@ class YamlEditor {
     return [insertAt(this.#text.lastIndexOf('\n', start) + 1, joinLines(lines))];
   }
 
-  #measureIndent({ place }: Field): string {
-    const { start } = place as Place;
+  #measureIndent({ place }: SyntaxField): string {
+    const { start } = place as FieldSpan;
     return ' '.repeat(start === 0 ? 0 : start - this.#text.lastIndexOf('\n', start - 1) - 1);
   }
 
-  #replace(old: Field, now: Node, { path, indent }: Setting): void {
-    const { start, valueStart, end } = old.place as Place;
+  #replace(old: SyntaxField, now: SyntaxNode, { path, indent }: Setting): void {
+    const { start, valueStart, end } = old.place as FieldSpan;
     const wasBracketed = old.node.kind !== 'scalar' && old.node.isBracketed && !old.isAlias;
     const isFlow = indent === undefined || (wasBracketed && now.kind !== 'scalar' && now.isBracketed);
     const written = isFlow ? ` ${writeFlow(path, now)}` : writeBlock(path, now, `${indent}  `);
@@ -167,7 +168,7 @@ class YamlEditor {
     this.#noteGone(old);
   }
 
-  #noteGone({ node, isAlias }: Field): void {
+  #noteGone({ node, isAlias }: SyntaxField): void {
     if (isAlias) return;
 
     this.#changed.add(node);

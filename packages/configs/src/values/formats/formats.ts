@@ -1,7 +1,7 @@
 /** Each format reads a text into the syntax tree, and rewrites that text so that it has another tree. */
 
 import { applySplices, normalizeText } from '../syntax/splices.ts';
-import type { Node, Origin, Source } from '../syntax/syntax.ts';
+import type { LayerOrigin, SyntaxNode, SyntaxTree } from '../syntax/syntax.ts';
 import { readEnv } from './read-env.ts';
 import { readProperties } from './read-properties.ts';
 import { type FileFormat, requireMap } from './write.ts';
@@ -11,13 +11,13 @@ import { editProperties } from './write-properties.ts';
 export type EditableFormat = FileFormat | 'json';
 
 /** A text that can be rewritten. */
-export type OpenText = Source & {
+export type OpenText = SyntaxTree & {
   /** Returns the text with the value `wanted`, which was merged from `layers`. What that shares with the text stays byte for byte. */
-  rewrite(wanted: Node, layers: readonly Node[]): string;
+  rewrite(wanted: SyntaxNode, layers: readonly SyntaxNode[]): string;
 };
 
 /** A library is loaded with the first text in its format. */
-const OPENERS: Record<EditableFormat, (original: string, origin: Origin) => Promise<OpenText>> = {
+const OPENERS: Record<EditableFormat, (original: string, origin: LayerOrigin) => Promise<OpenText>> = {
   async json(original, origin) {
     const { readJson, editJson } = await import('./edit-json.ts');
     const source = readJson(normalizeText(original), origin);
@@ -35,19 +35,19 @@ const OPENERS: Record<EditableFormat, (original: string, origin: Origin) => Prom
     const { readToml } = await import('./read-toml.ts');
     const { editToml } = await import('./edit-toml.ts');
     const source = readToml(normalizeText(original), origin);
-    const edit = (wanted: Node) => editToml(source, requireMap('toml', wanted));
+    const edit = (wanted: SyntaxNode) => editToml(source, requireMap('toml', wanted));
     return { ...source, rewrite: (wanted) => applySplices(original, source.text, edit(wanted)) };
   },
 
   async properties(original, origin) {
     const source = readProperties(normalizeText(original), origin);
-    const edit = (wanted: Node) => editProperties(source, requireMap('properties', wanted));
+    const edit = (wanted: SyntaxNode) => editProperties(source, requireMap('properties', wanted));
     return { ...source, rewrite: (wanted) => applySplices(original, source.text, edit(wanted)) };
   },
 
   async env(original, origin) {
     const source = readEnv(normalizeText(original), origin);
-    const edit = (wanted: Node, layers: readonly Node[]) =>
+    const edit = (wanted: SyntaxNode, layers: readonly SyntaxNode[]) =>
       editEnv(source, requireMap('env', wanted), layers);
     return {
       ...source,
@@ -56,7 +56,7 @@ const OPENERS: Record<EditableFormat, (original: string, origin: Origin) => Prom
   },
 };
 
-/** JSON must be valid. Any other text rejects with a `ConfigMistake` if it is not. */
+/** JSON must be valid. Any other text rejects with a `ConfigTextError` if it is not. */
 export function openText(format: EditableFormat, original: string, rank: number): Promise<OpenText> {
   return OPENERS[format](original, { format, rank });
 }

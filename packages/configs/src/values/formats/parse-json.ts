@@ -3,7 +3,7 @@ import { describeRepeatedName } from '@muster/files';
 import { printParseErrorCode, visit } from 'jsonc-parser';
 import { DEPTH_MAX, TOO_DEEP, TOO_MANY_VALUES, VALUES_MAX } from '../syntax/limits.ts';
 import { refuseAt } from '../syntax/mistake.ts';
-import type { Members, Tree } from '../syntax/tree.ts';
+import type { Tree, TreeMembers } from '../syntax/tree.ts';
 
 const CAUSES: Record<ReturnType<typeof printParseErrorCode>, string> = {
   InvalidSymbol: 'this is not JSON: a name, a string, NaN or Infinity needs double quotes',
@@ -28,18 +28,18 @@ const CAUSES: Record<ReturnType<typeof printParseErrorCode>, string> = {
 /** Unless `isPlain`, the text may have comments and trailing commas. */
 export function parseJson(text: string, { isPlain = false } = {}): Tree {
   const roots: Tree[] = [];
-  const open: (Members | Tree[])[] = [roots];
+  const open: (TreeMembers | Tree[])[] = [roots];
   let name = '';
   let values = 0;
 
   const add = (tree: Tree, offset: number): void => {
     if (++values > VALUES_MAX) refuseAt(text, offset, TOO_MANY_VALUES);
 
-    const parent = open.at(-1) as Members | Tree[];
+    const parent = open.at(-1) as TreeMembers | Tree[];
     if (parent instanceof Map) parent.set(name, tree);
     else parent.push(tree);
   };
-  const begin = (tree: Members | Tree[], offset: number): void => {
+  const begin = (tree: TreeMembers | Tree[], offset: number): void => {
     if (open.length > DEPTH_MAX) refuseAt(text, offset, TOO_DEEP);
 
     add(tree, offset);
@@ -54,7 +54,7 @@ export function parseJson(text: string, { isPlain = false } = {}): Tree {
       onObjectEnd: () => open.pop(),
       onArrayEnd: () => open.pop(),
       onObjectProperty(next, offset) {
-        if ((open.at(-1) as Members).has(next)) refuseAt(text, offset, describeRepeatedName(next));
+        if ((open.at(-1) as TreeMembers).has(next)) refuseAt(text, offset, describeRepeatedName(next));
         name = next;
       },
       onLiteralValue(value, offset, length) {

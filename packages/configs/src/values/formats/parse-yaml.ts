@@ -1,13 +1,8 @@
 import { TextMistake } from '@muster/files';
-import {
-  composeDocuments,
-  parseYamlSyntax,
-  resolveCore,
-  type Scalar as YamlScalar,
-} from '@muster/files/yaml';
-import { ConfigMistake } from '../syntax/mistake.ts';
+import { composeDocuments, parseYamlSyntax, resolveCore, type YamlScalar } from '@muster/files/yaml';
+import { ConfigTextError } from '../syntax/mistake.ts';
 import { toJsonNumber } from '../syntax/numbers.ts';
-import type { Scalar } from '../syntax/syntax.ts';
+import type { ScalarNode } from '../syntax/syntax.ts';
 import type { Tree } from '../syntax/tree.ts';
 
 type Refuse = (problem: string) => never;
@@ -29,17 +24,17 @@ export function explainMistakes<T>(parse: () => T): T {
   try {
     return parse();
   } catch (error) {
-    throw error instanceof TextMistake ? new ConfigMistake(error.problem, error.line) : error;
+    throw error instanceof TextMistake ? new ConfigTextError(error.problem, error.line) : error;
   }
 }
 
 /** Follows YAML 1.2, unless the document begins with `%YAML 1.1`. Numbers keep their digits. */
-export function resolveScalar(scalar: YamlScalar, refuse: Refuse): Scalar['value'] {
+export function resolveScalar(scalar: YamlScalar, refuse: Refuse): ScalarNode['value'] {
   const isOld = scalar.version === '1.1' && scalar.isImplicit;
   return (isOld ? resolveOld(scalar.text, refuse) : undefined) ?? resolveCore(scalar, refuse, toJsonNumber);
 }
 
-function resolveOld(text: string, refuse: Refuse): Scalar['value'] | undefined {
+function resolveOld(text: string, refuse: Refuse): ScalarNode['value'] | undefined {
   if (OLD_TRUE.test(text) || OLD_FALSE.test(text)) return OLD_TRUE.test(text);
 
   const digits = respellNumber(text.replace(/^[-+]/, ''));

@@ -1,25 +1,25 @@
-import { ConfigMistake, markName } from '../syntax/mistake.ts';
+import { ConfigTextError, markName } from '../syntax/mistake.ts';
 import { readComments } from '../syntax/splices.ts';
-import type { Field, Origin, Scalar, Source, Step } from '../syntax/syntax.ts';
+import type { LayerOrigin, PathStep, ScalarNode, SyntaxField, SyntaxTree } from '../syntax/syntax.ts';
 import { parseEnvFile } from './env-file.ts';
 
 /** A value of a `.env`. In its `template`, `LITERAL_DOLLAR` stands for a dollar sign that quotes or a backslash protect. */
-export type EnvScalar = Scalar & { readonly template?: string };
+export type EnvScalar = ScalarNode & { readonly template?: string };
 
 /** A text is well-formed, so it has no half of a surrogate pair. */
 const LITERAL_DOLLAR = '\udc24';
 
 export const restoreDollars = (template: string): string => template.replace(/\udc24/gu, '$');
 
-/** The last of a repeated name wins. Nothing is expanded. Throws a `ConfigMistake`. */
-export function readEnv(text: string, origin: Origin): Source {
+/** The last of a repeated name wins. Nothing is expanded. Throws a `ConfigTextError`. */
+export function readEnv(text: string, origin: LayerOrigin): SyntaxTree {
   const fail = (line: number, problem: string): never => {
-    throw new ConfigMistake(problem.replace(/^\S+(?=: expected)/, markName), line);
+    throw new ConfigTextError(problem.replace(/^\S+(?=: expected)/, markName), line);
   };
   const protect = (literal: string) => literal.replaceAll('$', LITERAL_DOLLAR);
 
-  const fields = new Map<Step, Field>();
-  const entries: Field[] = [];
+  const fields = new Map<PathStep, SyntaxField>();
+  const entries: SyntaxField[] = [];
   let previous = { value: '', end: 0 };
   for (const { name, text: template, line, place } of parseEnvFile(text, fail, protect, 'dotenv')) {
     if (template === undefined || endsWrappedBase64(`${name}=${template}`, previous.value))

@@ -1,7 +1,7 @@
 /** Reads as Java's `Properties.load` does, where the last of a repeated name wins, and splits documents as Spring Boot does. */
 import { refuseAt } from '../syntax/mistake.ts';
 import { readComments, skip } from '../syntax/splices.ts';
-import type { Field, Origin, Source, Step } from '../syntax/syntax.ts';
+import type { LayerOrigin, PathStep, SyntaxField, SyntaxTree } from '../syntax/syntax.ts';
 
 const CONTINUATION = String.raw`\\\n[ \t\f]*(?![ \t\f])`;
 const GAP = String.raw`(?:[ \t\f]+|${CONTINUATION})*`;
@@ -16,9 +16,9 @@ const DANGLING = new RegExp(String.raw`(?:${CONTINUATION})*(?:\\$)?`, 'y');
 const ESCAPES: Readonly<Record<string, string>> = { t: '\t', n: '\n', r: '\r', f: '\f' };
 const DOCUMENT_SEPARATOR = /^[#!]---[ \t\f]*$/;
 
-/** Throws a `ConfigMistake`. */
-export function readProperties(text: string, origin: Origin): Source {
-  const groups: [name: string, entry: Field][][] = [[]];
+/** Throws a `ConfigTextError`. */
+export function readProperties(text: string, origin: LayerOrigin): SyntaxTree {
+  const groups: [name: string, entry: SyntaxField][][] = [[]];
   /** The first character of the last comment, if no property has followed it. */
   let commentMark: string | undefined;
   let isSplit = false;
@@ -42,14 +42,19 @@ export function readProperties(text: string, origin: Origin): Source {
     previousEnd = offset = pair[1].place?.end as number;
   }
 
-  const [first, ...others] = groups.map((pairs): Field => {
+  const [first, ...others] = groups.map((pairs): SyntaxField => {
     const entries = pairs.map(([, entry]) => entry);
-    return { node: { kind: 'map', origin, fields: new Map<Step, Field>(pairs), entries }, origin };
+    return { node: { kind: 'map', origin, fields: new Map<PathStep, SyntaxField>(pairs), entries }, origin };
   });
-  return { text, documents: [first as Field, ...others] };
+  return { text, documents: [first as SyntaxField, ...others] };
 }
 
-function readPair(text: string, previousEnd: number, start: number, origin: Origin): [string, Field] {
+function readPair(
+  text: string,
+  previousEnd: number,
+  start: number,
+  origin: LayerOrigin,
+): [string, SyntaxField] {
   const keyEnd = skip(KEY, text, start);
   const valueStart = skip(SEPARATOR, text, keyEnd);
   const valueEnd = skip(VALUE, text, valueStart);

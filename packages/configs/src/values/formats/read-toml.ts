@@ -4,14 +4,23 @@ import { DEPTH_MAX, TOO_DEEP, TOO_MANY_VALUES, VALUES_MAX } from '../syntax/limi
 import { refuseAt } from '../syntax/mistake.ts';
 import { toJsonNumber } from '../syntax/numbers.ts';
 import { readComments, skip } from '../syntax/splices.ts';
-import type { Collection, Field, Node, Origin, Scalar, Source, Span, Step } from '../syntax/syntax.ts';
+import type {
+  CollectionNode,
+  LayerOrigin,
+  PathStep,
+  ScalarNode,
+  SyntaxField,
+  SyntaxNode,
+  SyntaxTree,
+  TextSpan,
+} from '../syntax/syntax.ts';
 
 /** A table may be spread over a whole text. */
-export type Table = Collection & {
-  readonly fields: Map<Step, Field>;
+export type TomlTable = CollectionNode & {
+  readonly fields: Map<PathStep, SyntaxField>;
   readonly depth: number;
   /** The headers and pairs that name it or lie within it. */
-  readonly statements: Span[];
+  readonly statements: TextSpan[];
   /** The end of the last line that has added to it, and the keys that led from that line's header to it. */
   last?: { readonly end: number; readonly keys: readonly string[] };
 };
@@ -27,8 +36,8 @@ const STRING = new RegExp(
 const WORD = /(?:\d{4}-\d\d-\d\d (?=\d))?[\w.:+-]+/y;
 const DATE_OR_TIME = /^(?:\d{4}-|\d\d:)/;
 
-/** Throws a `ConfigMistake`. */
-export function readToml(text: string, origin: Origin): Source {
+/** Throws a `ConfigTextError`. */
+export function readToml(text: string, origin: LayerOrigin): SyntaxTree {
   checkSyntax(text);
   return { text, documents: [{ node: new TomlReader(text, origin).readRoot(), origin }] };
 }
@@ -55,16 +64,16 @@ function explain(cause: string): string {
 
 class TomlReader {
   readonly #text: string;
-  readonly #origin: Origin;
+  readonly #origin: LayerOrigin;
   #cursor = 0;
   #values = 0;
 
-  constructor(text: string, origin: Origin) {
+  constructor(text: string, origin: LayerOrigin) {
     this.#text = text;
     this.#origin = origin;
   }
 
-  readRoot(): Table {
+  readRoot(): TomlTable {
     const root = this.#createTable('map', 1);
     let section = [root];
     for (let previousEnd = 0; this.#peek(BLANKS) !== undefined; previousEnd = this.#cursor) {
@@ -75,7 +84,7 @@ class TomlReader {
   }
 
   /** Returns the tables from the root to the one that the header opens. */
-  #readHeader(root: Table): Table[] {
+  #readHeader(root: TomlTable): TomlTable[] {
     const start = this.#cursor;
     const isItem = this.#text.startsWith('[[', start);
     const brackets = isItem ? 2 : 1;
@@ -86,7 +95,7 @@ class TomlReader {
     const tables = [root];
     for (const [at, key] of keys.entries()) {
       const addsItem = isItem && at === keys.length - 1;
-      const table = this.#enter(tables.at(-1) as Table, decode(key), addsItem ? 'list' : 'map');
+      const table = this.#enter(tables.at(-1) as TomlTable, decode(key), addsItem ? 'list' : 'map');
       tables.push(table);
       if (table.kind === 'list')
         tables.push(this.#enter(table, table.fields.size - (addsItem ? 0 : 1), 'map'));
@@ -94,22 +103,23 @@ class TomlReader {
 
     const span = { start, end: this.#cursor };
     for (const table of tables) table.statements.push(span);
-    (tables.at(-1) as Table).last = { end: this.#cursor, keys: [] };
+    (tables.at(-1) as TomlTable).last = { end: this.#cursor, keys: [] };
     return tables;
   }
 
-  #readPair(section: readonly Table[], previousEnd: number): Field {
+  #readPair(section: readonly TomlTable[], previousEnd: number): SyntaxField {
     const start = this.#cursor;
     const keys = this.#readKeys();
-    const tables = [section.at(-1) as Table];
-    for (const key of keys.slice(0, -1)) tables.push(this.#enter(tables.at(-1) as Table, decode(key), 'map'));
+    const tables = [section.at(-1) as TomlTable];
+    for (const key of keys.slice(0, -1))
+      tables.push(this.#enter(tables.at(-1) as TomlTable, decode(key), 'map'));
 
-    const owner = tables.at(-1) as Table;
+    const owner = tables.at(-1) as TomlTable;
     this.#cursor = skip(SPACES, this.#text, this.#cursor + 1);
     const field = this.#readValue(previousEnd, start, owner.depth);
     owner.fields.set(decode(keys.at(-1) as string), field);
 
-    for (const table of [...section, ...tables.slice(1)]) table.statements.push(field.place as Span);
+    for (const table of [...section, ...tables.slice(1)]) table.statements.push(field.place as TextSpan);
     for (const [at, table] of tables.entries()) table.last = { end: this.#cursor, keys: keys.slice(0, at) };
     return field;
   }
@@ -123,13 +133,13 @@ class TomlReader {
     }
   }
 
-  #enter(parent: Table, step: Step, kind: Table['kind']): Table {
+  #enter(parent: TomlTable, step: PathStep, kind: TomlTable['kind']): TomlTable {
     if (!parent.fields.has(step))
       parent.fields.set(step, { node: this.#createTable(kind, parent.depth + 1), origin: this.#origin });
-    return parent.fields.get(step)?.node as Table;
+    return parent.fields.get(step)?.node as TomlTable;
   }
 
-  #createTable(kind: Table['kind'], depth: number): Table {
+  #createTable(kind: TomlTable['kind'], depth: number): TomlTable {
     if (depth > DEPTH_MAX) refuseAt(this.#text, this.#cursor, TOO_DEEP);
     this.#count();
     return { kind, origin: this.#origin, fields: new Map(), depth, statements: [] };
@@ -139,7 +149,7 @@ class TomlReader {
     if (++this.#values > VALUES_MAX) refuseAt(this.#text, this.#cursor, TOO_MANY_VALUES);
   }
 
-  #readValue(previousEnd: number, start: number, depth: number): Field {
+  #readValue(previousEnd: number, start: number, depth: number): SyntaxField {
     const valueStart = this.#cursor;
     const isBracketed = '[{'.includes(this.#text[valueStart] as string);
     const node = isBracketed ? this.#readBrackets(depth + 1) : this.#readScalar();
@@ -147,9 +157,9 @@ class TomlReader {
     return { node, origin: this.#origin, place, comments: readComments(this.#text, previousEnd, place) };
   }
 
-  #readBrackets(depth: number): Node {
+  #readBrackets(depth: number): SyntaxNode {
     const table = this.#createTable(this.#text[this.#cursor++] === '[' ? 'list' : 'map', depth);
-    const entries: Field[] = [];
+    const entries: SyntaxField[] = [];
     while (!']}'.includes(this.#peek(BLANKS) as string)) {
       const start = this.#cursor;
       const entry =
@@ -162,7 +172,7 @@ class TomlReader {
     return { ...table, entries, isBracketed: true };
   }
 
-  #readScalar(): Scalar {
+  #readScalar(): ScalarNode {
     this.#count();
     const offset = this.#cursor;
     const isString = `"'`.includes(this.#text[offset] as string);
@@ -192,7 +202,7 @@ function decode(spelling: string): string {
 }
 
 /** For readers of JSON, a date or a time is a string as in RFC 3339, which has a `T` and seconds. */
-function readWord(written: string, refuse: (cause: string) => never): Scalar['value'] {
+function readWord(written: string, refuse: (cause: string) => never): ScalarNode['value'] {
   if (written === 'true' || written === 'false') return written === 'true';
   if (!DATE_OR_TIME.test(written)) return toJsonNumber(written.replaceAll('_', ''), refuse);
 

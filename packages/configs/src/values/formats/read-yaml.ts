@@ -9,23 +9,23 @@ import {
 } from '@muster/files/yaml';
 import { readComments, skip } from '../syntax/splices.ts';
 import {
-  type Collection,
-  type Field,
-  type Node,
-  type Origin,
-  type Scalar,
-  type Source,
-  type Span,
-  type Step,
+  type CollectionNode,
+  type LayerOrigin,
+  type PathStep,
+  type ScalarNode,
+  type SyntaxField,
+  type SyntaxNode,
+  type SyntaxTree,
+  type TextSpan,
   toNode,
 } from '../syntax/syntax.ts';
 import { explainMistakes, resolveScalar } from './parse-yaml.ts';
 
 type EventOf<Name extends keyof typeof EVENT_ID> = Extract<Event, { type: (typeof EVENT_ID)[Name] }>;
 
-export type YamlSource = Source & {
+export type YamlSource = SyntaxTree & {
   /** The header of a block scalar whose last line ends the text without a line feed. */
-  readonly openBlock: Span | undefined;
+  readonly openBlock: TextSpan | undefined;
 };
 
 /** The parser's offset for a part that a node lacks. */
@@ -36,26 +36,26 @@ const BLANKS_AND_COMMAS = /(?:[ \t\n,]+|#[^\n]*)*/y;
 const DOCUMENT_MARKERS = /(?:(?:[ \t]*(?:#[^\n]*)?\n)*(?:%[^\n]*|(?:---|\.\.\.)(?![^ \t\n])))*/y;
 const BLOCK_HEADER = /[|>][-+\d]*/y;
 
-/** Throws a `ConfigMistake`. */
-export function readYaml(text: string, origin: Origin): YamlSource {
+/** Throws a `ConfigTextError`. */
+export function readYaml(text: string, origin: LayerOrigin): YamlSource {
   return explainMistakes(() => new YamlReader(parseYamlSyntax(text), origin).readSource());
 }
 
 class YamlReader {
   readonly #text: string;
   readonly #events: readonly Event[];
-  readonly #origin: Origin;
+  readonly #origin: LayerOrigin;
   /** What the scalars mean, in the order of their events. */
-  readonly #meanings: Pick<Scalar, 'text' | 'value'>[] = [];
-  readonly #anchors = new Map<string, Node>();
+  readonly #meanings: Pick<ScalarNode, 'text' | 'value'>[] = [];
+  readonly #anchors = new Map<string, SyntaxNode>();
   #directives: EventOf<'DOCUMENT'>['directives'] = [];
   #nextEvent = 0;
   #nextMeaning = 0;
   /** The offset after all that has been read. */
   #cursor = 0;
-  #openBlock: Span | undefined;
+  #openBlock: TextSpan | undefined;
 
-  constructor(syntax: YamlSyntax, origin: Origin) {
+  constructor(syntax: YamlSyntax, origin: LayerOrigin) {
     this.#text = syntax.source.text;
     this.#events = syntax.events;
     this.#origin = origin;
@@ -66,7 +66,7 @@ class YamlReader {
   }
 
   readSource(): YamlSource {
-    const documents: Field[] = [];
+    const documents: SyntaxField[] = [];
     while (this.#nextEvent < this.#events.length) {
       this.#directives = (this.#events[this.#nextEvent++] as EventOf<'DOCUMENT'>).directives;
       const start = skip(DOCUMENT_MARKERS, this.#text, this.#cursor);
@@ -81,7 +81,7 @@ class YamlReader {
   }
 
   /** Reads the value of a field that begins at `start`, after something that ends at `previousEnd`. */
-  #readValue(previousEnd: number, start: number, key?: string): Field {
+  #readValue(previousEnd: number, start: number, key?: string): SyntaxField {
     const valueStart = this.#cursor;
     const isAlias = this.#events[this.#nextEvent]?.type === EVENT_ID.ALIAS;
     const node = this.#readNode();
@@ -93,10 +93,10 @@ class YamlReader {
     return { node, origin: this.#origin, key, comments, place, isAlias };
   }
 
-  #readNode(): Node {
+  #readNode(): SyntaxNode {
     const event = this.#events[this.#nextEvent++] as EventOf<'ALIAS' | 'SCALAR' | 'MAPPING' | 'SEQUENCE'>;
     const anchor = this.#take(event.anchorStart, event.anchorEnd);
-    if (event.type === EVENT_ID.ALIAS) return this.#anchors.get(anchor as string) as Node;
+    if (event.type === EVENT_ID.ALIAS) return this.#anchors.get(anchor as string) as SyntaxNode;
 
     const tag = this.#resolveTag(this.#take(event.tagStart, event.tagEnd));
     // An anchor of the same name within the node is the later one.
@@ -116,8 +116,8 @@ class YamlReader {
     return declared?.kind === 'tag' ? `!<${declared.prefix}${suffix}>` : tag;
   }
 
-  #readScalar(event: EventOf<'SCALAR'>, tag: string | undefined): Scalar {
-    const { text, value } = this.#meanings[this.#nextMeaning++] as Scalar;
+  #readScalar(event: EventOf<'SCALAR'>, tag: string | undefined): ScalarNode {
+    const { text, value } = this.#meanings[this.#nextMeaning++] as ScalarNode;
     const scalar = { kind: 'scalar', origin: this.#origin, text, value, tag, spelling: undefined } as const;
     if (event.style === SCALAR_STYLE.LITERAL_BLOCK || event.style === SCALAR_STYLE.FOLDED_BLOCK) {
       const content = this.#takeBlock(event, text);
@@ -149,12 +149,12 @@ class YamlReader {
     return content.replace(/\n$/, '');
   }
 
-  #readCollection(kind: Collection['kind'], start: number, tag: string | undefined): Collection {
+  #readCollection(kind: CollectionNode['kind'], start: number, tag: string | undefined): CollectionNode {
     const isBracketed = this.#text[start] === (kind === 'map' ? '{' : '[');
     if (isBracketed) this.#cursor = start + 1;
 
-    const fields = new Map<Step, Field>();
-    const entries: Field[] = [];
+    const fields = new Map<PathStep, SyntaxField>();
+    const entries: SyntaxField[] = [];
     while (!this.#takeEnd()) {
       const previousEnd = this.#cursor;
       const entryStart = skip(BLANKS_AND_COMMAS, this.#text, previousEnd);
@@ -163,7 +163,7 @@ class YamlReader {
       const key = kind === 'map' ? this.#readKey() : undefined;
       const entry = this.#readValue(previousEnd, entryStart, key && spellKey(key));
       entries.push(entry);
-      if (key?.spelling === '<<') inherit(fields, entry.node as Collection);
+      if (key?.spelling === '<<') inherit(fields, entry.node as CollectionNode);
       else fields.set(key?.text ?? fields.size, entry);
     }
 
@@ -171,8 +171,8 @@ class YamlReader {
     return { kind, origin: this.#origin, fields, tag, entries, isBracketed };
   }
 
-  #readKey(): Scalar {
-    const key = this.#readNode() as Scalar;
+  #readKey(): ScalarNode {
+    const key = this.#readNode() as ScalarNode;
     const colon = skip(BLANKS, this.#text, this.#cursor);
     if (this.#text[colon] === ':') this.#cursor = colon + 1;
     return key;
@@ -191,14 +191,14 @@ class YamlReader {
   }
 }
 
-function spellKey({ tag, spelling }: Scalar): string | undefined {
+function spellKey({ tag, spelling }: ScalarNode): string | undefined {
   return tag && spelling ? `${tag} ${spelling}` : spelling || undefined;
 }
 
 /** Adds what a merge key brings. Among its sources, the first wins. */
-function inherit(fields: Map<Step, Field>, merged: Collection): void {
+function inherit(fields: Map<PathStep, SyntaxField>, merged: CollectionNode): void {
   const sources = merged.kind === 'list' ? Array.from(merged.fields.values(), ({ node }) => node) : [merged];
-  for (const source of sources as Collection[]) {
+  for (const source of sources as CollectionNode[]) {
     for (const [name, field] of source.fields) if (!fields.has(name)) fields.set(name, field);
   }
 }

@@ -35,7 +35,7 @@ test('a refusal names the field, and never its value', () => {
     [secret, /not an object/],
   ];
   for (const [value, message] of refusals) {
-    assert.throws(() => toVariables(JSON.stringify(value)), { name: 'ConfigMistake', message });
+    assert.throws(() => toVariables(JSON.stringify(value)), { name: 'ConfigTextError', message });
     assert.throws(() => toVariables(JSON.stringify(value)), { message: /^(?!.*hunter2)/s });
   }
 });

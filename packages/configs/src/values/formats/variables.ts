@@ -1,8 +1,8 @@
 /** A value as environment variables. A server lists them, and `musterd` decides whether its program may get them. */
 import { createObject, utf8 } from '@muster/base';
 import { DEPTH_MAX, VALUE_BYTES_MAX } from '../syntax/limits.ts';
-import { ConfigMistake, describeField, markName } from '../syntax/mistake.ts';
-import { type Node, toNode, toTree } from '../syntax/syntax.ts';
+import { ConfigTextError, describeField, markName } from '../syntax/mistake.ts';
+import { type SyntaxNode, toNode, toTree } from '../syntax/syntax.ts';
 import { readTree, writeTree } from '../syntax/tree.ts';
 import { type Assignment, listAssignments } from './assignments.ts';
 import { type EnvScalar, restoreDollars } from './read-env.ts';
@@ -42,7 +42,7 @@ const LOADS_CODE = new RegExp(
 );
 
 /** Lists the variables of merged layers by their names. A scalar is its text as written, a list is JSON, and `null` is none. */
-export function listVariables(merged: Node, layers: readonly Node[]): Variable[] {
+export function listVariables(merged: SyntaxNode, layers: readonly SyntaxNode[]): Variable[] {
   const finals = listAssignments(merged, layers).filter(({ isFinal }) => isFinal);
   const expand = createExpander(new Map(finals.map((final) => [final.name, final])));
   const variables = finals.map((final) => ({ name: final.name, value: expand(final, 0), path: final.path }));
@@ -67,7 +67,7 @@ function createExpander(finals: ReadonlyMap<string, Assignment>) {
       const value = depth < DEPTH_MAX ? expand(referent, depth + 1) : undefined;
       addedChars += value?.length ?? Number.POSITIVE_INFINITY;
       if (addedChars > VALUE_BYTES_MAX)
-        throw new ConfigMistake(`${describeField(assignment.path)} refers to too much through \${NAME}`);
+        throw new ConfigTextError(`${describeField(assignment.path)} refers to too much through \${NAME}`);
       return (value === '' && operator === ':-' ? fallback : value) as string;
     };
 
@@ -83,14 +83,14 @@ function createExpander(finals: ReadonlyMap<string, Assignment>) {
 export function toText({ field: { node }, path }: Assignment): string {
   const text = node.kind === 'scalar' ? node.text : writeTree(toTree(node));
   if (!/[\0\p{Cs}]/u.test(text)) return text;
-  throw new ConfigMistake(
+  throw new ConfigTextError(
     `${describeField(path)} has the character NUL or half a surrogate pair, which a variable cannot hold`,
   );
 }
 
 /**
  * Returns the variables for a program, from the JSON of their list. A cache of 1.0.0-rc.3 has the merged value instead.
- * Throws a `ConfigMistake` if a program cannot or may not get one.
+ * Throws a `ConfigTextError` if a program cannot or may not get one.
  */
 export function toVariables(json: string): Record<string, string> {
   const variables: Variable[] = json.startsWith('[')
@@ -98,7 +98,7 @@ export function toVariables(json: string): Record<string, string> {
     : listVariables(toNode(readTree(json), { format: 'json', rank: 0 }), []);
   for (const { name, value, path } of variables) {
     const problem = findProblem(name, value);
-    if (problem) throw new ConfigMistake(`${describeField(path)} would set ${markName(name)}, ${problem}`);
+    if (problem) throw new ConfigTextError(`${describeField(path)} would set ${markName(name)}, ${problem}`);
   }
   return createObject(variables.map(({ name, value }) => [name, value]));
 }

@@ -1,7 +1,7 @@
 /** What was written in a `.env` keeps its spelling. Shells, Compose and the dotenv libraries disagree about escapes, so nothing else gets one. */
 
 import { DEPTH_MAX } from '../syntax/limits.ts';
-import { ConfigMistake, describeField } from '../syntax/mistake.ts';
+import { ConfigTextError, describeField } from '../syntax/mistake.ts';
 import {
   findIndent,
   findRemarkEnd,
@@ -13,12 +13,12 @@ import {
   type Splice,
 } from '../syntax/splices.ts';
 import {
-  type Field,
+  type FieldSpan,
   findSpelling,
   listComments,
-  type Node,
-  type Place,
-  type Source,
+  type SyntaxField,
+  type SyntaxNode,
+  type SyntaxTree,
 } from '../syntax/syntax.ts';
 import { type Assignment, listAssignments, listLines } from './assignments.ts';
 import { toText } from './variables.ts';
@@ -29,13 +29,17 @@ const PLAIN = /^[\w.,:/@%+-]*$/;
 const UNSAFE_IN_SINGLE_QUOTES = /['\r]|\\(?:\\|$)/;
 const UNSAFE_IN_DOUBLE_QUOTES = /["\\$`\r]/;
 
-export function writeEnv(merged: Node, layers: readonly Node[]): string {
+export function writeEnv(merged: SyntaxNode, layers: readonly SyntaxNode[]): string {
   const order = new Order(listAssignments(merged, layers));
   return joinLines(order.takeRest().flatMap(writeLines));
 }
 
 /** A value takes the place of the one that it replaces, and a line moves up if a value there refers to it. */
-export function editEnv({ text, documents }: Source, merged: Node, layers: readonly Node[]): Splice[] {
+export function editEnv(
+  { text, documents }: SyntaxTree,
+  merged: SyntaxNode,
+  layers: readonly SyntaxNode[],
+): Splice[] {
   const assignments = listAssignments(merged, layers);
   const order = new Order(assignments);
   const byNode = new Map(assignments.map((assignment) => [assignment.field.node, assignment]));
@@ -50,7 +54,7 @@ export function editEnv({ text, documents }: Source, merged: Node, layers: reado
     const isLast = lastLines.get(name) === old;
     const wanted = isLast ? finals.get(name) : own;
     const due = wanted ? order.take(wanted) : [];
-    const place = old.place as Place;
+    const place = old.place as FieldSpan;
     if (due.length === 0) return [removeSpan(text, place)];
 
     const before = joinLines(due.slice(0, -1).flatMap(writeLines));
@@ -63,8 +67,8 @@ export function editEnv({ text, documents }: Source, merged: Node, layers: reado
   return [...splices, ...insertLines(text, text.length, order.takeRest().flatMap(writeLines))];
 }
 
-function replaceValue(text: string, old: Field, now: Assignment): Splice[] {
-  const { start, valueStart, end } = old.place as Place;
+function replaceValue(text: string, old: SyntaxField, now: Assignment): Splice[] {
+  const { start, valueStart, end } = old.place as FieldSpan;
   const isApart = findRemarkEnd(text, end) !== undefined && text[end] !== '#';
   const isNewExport = writeName(now).length > (old.key as string).length;
   return [
@@ -107,7 +111,7 @@ class Order {
     const earlier = this.#waiting.get(assignment);
     if (!earlier) return [];
     if (depth > DEPTH_MAX)
-      throw new ConfigMistake(`${describeField(assignment.path)} refers to too much through \${NAME}`);
+      throw new ConfigTextError(`${describeField(assignment.path)} refers to too much through \${NAME}`);
 
     this.#waiting.delete(assignment);
     return [...earlier.flatMap((other) => this.take(other, depth + 1)), assignment];
@@ -136,7 +140,7 @@ function writeValue(assignment: Assignment): string {
   if (!UNSAFE_IN_SINGLE_QUOTES.test(value)) return `'${value}'`;
   if (!UNSAFE_IN_DOUBLE_QUOTES.test(value)) return `"${value}"`;
 
-  throw new ConfigMistake(
+  throw new ConfigTextError(
     `${describeField(assignment.path)} has characters on which the readers of .env files disagree: deliver it as variables, or in another format`,
   );
 }

@@ -2,36 +2,37 @@ import { escapeAsUtf16, extendPath } from '@muster/contract';
 import { findListName, type Leaf, putLeaf } from '../syntax/flat.ts';
 import { insertComments, insertLines, joinLines, removeSpan, type Splice } from '../syntax/splices.ts';
 import {
-  type Collection,
-  type Field,
+  type CollectionNode,
+  type FieldSpan,
   findSpelling,
   isNull,
   listComments,
-  type Place,
-  type Scalar,
-  type Source,
+  type ScalarNode,
+  type SyntaxField,
+  type SyntaxTree,
   toNode,
 } from '../syntax/syntax.ts';
 import { decodeProperty } from './read-properties.ts';
 
-export function writeProperties(root: Collection): string {
+export function writeProperties(root: CollectionNode): string {
   return joinLines([...listProperties(root)].flatMap(writeLines));
 }
 
-export function editProperties({ text, documents }: Source, wanted: Collection): Splice[] {
-  const { fields, entries = [] } = documents[0].node as Collection;
+export function editProperties({ text, documents }: SyntaxTree, wanted: CollectionNode): Splice[] {
+  const { fields, entries = [] } = documents[0].node as CollectionNode;
   const properties = listProperties(wanted);
-  const isGone = ({ key = '' }: Field) => !properties.has(decodeProperty(key, 0, key.length));
+  const isGone = ({ key = '' }: SyntaxField) => !properties.has(decodeProperty(key, 0, key.length));
 
-  const splices = entries.filter(isGone).map(({ place }) => [removeSpan(text, place as Place)]);
+  const splices = entries.filter(isGone).map(({ place }) => [removeSpan(text, place as FieldSpan)]);
   for (const [name, old] of fields) {
     const now = properties.get(name as string)?.field;
     if (!now || now.node === old.node) continue;
 
-    const { start, valueStart, end } = old.place as Place;
+    const { start, valueStart, end } = old.place as FieldSpan;
     const keyEnd = start + (old.key as string).length;
     const separator = text.slice(keyEnd, valueStart);
-    const written = (/^[ \t]*[=:][ \t]*$/.test(separator) ? separator : '=') + writeValue(now.node as Scalar);
+    const written =
+      (/^[ \t]*[=:][ \t]*$/.test(separator) ? separator : '=') + writeValue(now.node as ScalarNode);
     splices.push(insertComments(text, old, listComments(now, 'properties')), [
       { start: keyEnd, end, text: written },
     ]);
@@ -46,9 +47,9 @@ export function editProperties({ text, documents }: Source, wanted: Collection):
 export const isContinued = (text: string): boolean => /\\(?:\r\n?|\n)?$/.test(text.slice(-3));
 
 /** The names are those of Spring, such as `limits.rate` and `hosts[0]`. A member that is `null` is left out. */
-function listProperties(root: Collection): Map<string, Leaf> {
+function listProperties(root: CollectionNode): Map<string, Leaf> {
   const leaves = new Map<string, Leaf>();
-  const visit = (name: string, path: string, field: Field, isItem: boolean): void => {
+  const visit = (name: string, path: string, field: SyntaxField, isItem: boolean): void => {
     const { node } = field;
     const isBlank = node.kind === 'list' ? node.fields.size === 0 : isItem && isNull(node);
     if (node.kind === 'scalar' || isBlank) {
@@ -84,10 +85,10 @@ function dropOutdated(leaves: Map<string, Leaf>): void {
 
 function writeLines([name, { field }]: readonly [string, Leaf]): string[] {
   const key = (field.origin.format === 'properties' && field.key) || escapeText(name, /[\\ =:#!]/g);
-  return [...listComments(field, 'properties'), `${key}=${writeValue(field.node as Scalar)}`];
+  return [...listComments(field, 'properties'), `${key}=${writeValue(field.node as ScalarNode)}`];
 }
 
-function writeValue(scalar: Scalar): string {
+function writeValue(scalar: ScalarNode): string {
   return findSpelling(scalar, 'properties') ?? escapeText(scalar.text, /\\|^ /g);
 }
 

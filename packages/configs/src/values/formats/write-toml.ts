@@ -1,13 +1,20 @@
 /** TOML has no `null`, so such a member is left out. */
 import { extendPath, JsonText } from '@muster/contract';
-import { ConfigMistake, describeField } from '../syntax/mistake.ts';
+import { ConfigTextError, describeField } from '../syntax/mistake.ts';
 import { joinLines } from '../syntax/splices.ts';
 import { writeString } from '../syntax/strings.ts';
-import { type Collection, type Field, findSpelling, isNull, type Node, type Step } from '../syntax/syntax.ts';
+import {
+  type CollectionNode,
+  findSpelling,
+  isNull,
+  type PathStep,
+  type SyntaxField,
+  type SyntaxNode,
+} from '../syntax/syntax.ts';
 
-export function writeToml(root: Collection): string {
+export function writeToml(root: CollectionNode): string {
   const lines: string[] = [];
-  const writeTable = (path: string, keys: readonly string[], table: Collection): void => {
+  const writeTable = (path: string, keys: readonly string[], table: CollectionNode): void => {
     if (keys.length > 0) lines.push('', `[${keys.join('.')}]`);
 
     for (const [name, { node }] of listMembers(table)) {
@@ -22,20 +29,20 @@ export function writeToml(root: Collection): string {
   return joinLines(lines);
 }
 
-export function listMembers({ fields }: Collection): [Step, Field][] {
+export function listMembers({ fields }: CollectionNode): [PathStep, SyntaxField][] {
   return [...fields].filter(([, { node }]) => !isNull(node));
 }
 
-export function writeKey(parent: string, step: Step): string {
+export function writeKey(parent: string, step: PathStep): string {
   const name = String(step);
   return /^[\w-]+$/.test(name) ? name : writeString(extendPath(parent, name), name);
 }
 
-export function writePair(parent: string, name: Step, node: Node): string {
+export function writePair(parent: string, name: PathStep, node: SyntaxNode): string {
   return `${writeKey(parent, name)} = ${writeInline(extendPath(parent, name), node)}`;
 }
 
-export function writeInline(path: string, node: Node): string {
+export function writeInline(path: string, node: SyntaxNode): string {
   if (node.kind === 'scalar') return findSpelling(node, 'toml') ?? writeScalar(path, node.value);
   if (node.kind === 'list')
     return `[${Array.from(node.fields, ([at, item]) => writeInline(extendPath(path, at), item.node)).join(', ')}]`;
@@ -46,7 +53,7 @@ export function writeInline(path: string, node: Node): string {
 
 function writeScalar(path: string, value: null | boolean | string | JsonText): string {
   if (value === null)
-    throw new ConfigMistake(`${describeField(path)} is null, which a list in TOML cannot hold`);
+    throw new ConfigTextError(`${describeField(path)} is null, which a list in TOML cannot hold`);
   if (value instanceof JsonText) return writeNumber(path, value.text);
   return typeof value === 'string' ? writeString(path, value) : String(value);
 }
@@ -56,7 +63,7 @@ function writeNumber(path: string, json: string): string {
   const fits =
     Number.isFinite(Number(json)) && (!isInteger || BigInt.asIntN(64, BigInt(json)) === BigInt(json));
   if (!fits)
-    throw new ConfigMistake(
+    throw new ConfigTextError(
       `${describeField(path)} is a number beyond the 64 bits of TOML: make it a string`,
     );
   return json;

@@ -2,12 +2,12 @@
 import { extendPath, JsonText } from '@muster/contract';
 import { writeString } from '../syntax/strings.ts';
 import {
-  type Field,
   findSpelling,
   listComments,
-  type Node,
-  type Scalar,
-  type Step,
+  type PathStep,
+  type ScalarNode,
+  type SyntaxField,
+  type SyntaxNode,
 } from '../syntax/syntax.ts';
 
 const PLAIN_KEY = /^(?!(?:y|n|yes|no|on|off|true|false|null)$)[a-z][\w-]*$/i;
@@ -18,12 +18,12 @@ const UNSAFE_IN_BRACKETS = /^(?!(?:!\S* )?["']).*[,?[\]{}]|^:/s;
 /** A longer key needs a question mark before it. */
 const IMPLICIT_KEY_CHARS_MAX = 1000;
 
-export function writeYaml(root: Node): string {
+export function writeYaml(root: SyntaxNode): string {
   return `${writeBlock('', root, '').trimStart()}\n`;
 }
 
 /** Returns what follows a colon or a dash. `indent` is that of the node's own lines. */
-export function writeBlock(path: string, node: Node, indent: string): string {
+export function writeBlock(path: string, node: SyntaxNode, indent: string): string {
   const tag = node.tag ? ` ${node.tag}` : '';
   if (node.kind === 'scalar')
     return `${tag} ${findSpelling(node, 'yaml') ?? writeScalar(path, node)}`.replace(/ $/, '');
@@ -36,7 +36,7 @@ export function writeBlock(path: string, node: Node, indent: string): string {
   return tag + entries.join('');
 }
 
-export function writeBlockEntry(parent: string, step: Step, field: Field, indent: string): string {
+export function writeBlockEntry(parent: string, step: PathStep, field: SyntaxField, indent: string): string {
   const path = extendPath(parent, step);
   const comments = listComments(field, 'yaml').map((comment) => `${indent}${comment}\n`);
   const head = typeof step === 'number' ? '-' : endKey(writeKey(path, step, field), `\n${indent}`);
@@ -44,7 +44,7 @@ export function writeBlockEntry(parent: string, step: Step, field: Field, indent
 }
 
 /** Writes a node on one line, for a place between brackets. */
-export function writeFlow(path: string, node: Node): string {
+export function writeFlow(path: string, node: SyntaxNode): string {
   const tag = node.tag ? `${node.tag} ` : '';
   if (node.kind === 'scalar') {
     const spelling = findSpelling(node, 'yaml');
@@ -55,7 +55,7 @@ export function writeFlow(path: string, node: Node): string {
   return tag + (node.kind === 'map' ? `{${entries}}` : `[${entries}]`);
 }
 
-export function writeFlowEntry(parent: string, step: Step, field: Field): string {
+export function writeFlowEntry(parent: string, step: PathStep, field: SyntaxField): string {
   const path = extendPath(parent, step);
   if (typeof step === 'number') return writeFlow(path, field.node);
 
@@ -64,7 +64,7 @@ export function writeFlowEntry(parent: string, step: Step, field: Field): string
   return `${endKey(safeKey, ' ')} ${writeFlow(path, field.node)}`;
 }
 
-function writeKey(path: string, name: string, { origin, key }: Field): string {
+function writeKey(path: string, name: string, { origin, key }: SyntaxField): string {
   if (origin.format === 'yaml' && key !== undefined) return key;
   return PLAIN_KEY.test(name) ? name : writeString(path, name);
 }
@@ -73,7 +73,7 @@ function endKey(key: string, gap: string): string {
   return key.length > IMPLICIT_KEY_CHARS_MAX ? `? ${key}${gap}:` : `${key}:`;
 }
 
-function writeScalar(path: string, { value }: Scalar): string {
+function writeScalar(path: string, { value }: ScalarNode): string {
   if (typeof value === 'string') return writeString(path, value);
   return value instanceof JsonText ? writeNumber(value.text) : String(value);
 }

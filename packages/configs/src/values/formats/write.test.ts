@@ -74,5 +74,5 @@ test('what a format cannot hold is refused with its field', () => {
     ['env', `{"a":"it's $5"}`, /the field a has characters/],
     ['text', '{}', /must end in \.json/],
   ] as const)
-    assert.throws(() => writeConfig(format, json), { name: 'ConfigMistake', message });
+    assert.throws(() => writeConfig(format, json), { name: 'ConfigTextError', message });
 });

@@ -1,9 +1,9 @@
 /** What `.properties`, `.env` and variables share: they have only names with texts. */
-import { ConfigMistake, describeField } from './mistake.ts';
-import type { Field } from './syntax.ts';
+import { ConfigTextError, describeField } from './mistake.ts';
+import type { SyntaxField } from './syntax.ts';
 
 /** A field under its flat name. */
-export type Leaf = { readonly path: string; readonly field: Field };
+export type Leaf = { readonly path: string; readonly field: SyntaxField };
 
 /** Returns `hosts` for `hosts[0]`, for `hosts[1].port` and for `hosts`. */
 export function findListName(name: string): string {
@@ -16,6 +16,6 @@ export function putLeaf(leaves: Map<string, Leaf>, name: string, leaf: Leaf, cla
   const other = leaves.get(name);
   const lead = other ? leaf.field.node.origin.rank - other.field.node.origin.rank : 1;
   if (other && lead === 0)
-    throw new ConfigMistake(`${describeField(leaf.path)} and ${describeField(other.path)} ${clash}`);
+    throw new ConfigTextError(`${describeField(leaf.path)} and ${describeField(other.path)} ${clash}`);
   if (lead > 0) leaves.set(name, leaf);
 }

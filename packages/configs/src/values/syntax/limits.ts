@@ -1,6 +1,6 @@
 import { utf8 } from '@muster/base';
 import { JsonText } from '@muster/contract';
-import { ConfigMistake } from './mistake.ts';
+import { ConfigTextError } from './mistake.ts';
 import type { Tree } from './tree.ts';
 
 const MIB = 1024 * 1024;
@@ -31,18 +31,20 @@ const TOO_LONG_PATHS = `a configuration may have ${PATH_CHARS_MAX} characters in
 export function checkTextSize(text: string): void {
   const bytes = utf8(text).length;
   if (bytes > CONFIG_BYTES_MAX)
-    throw new ConfigMistake(`a configuration may have ${CONFIG_BYTES_MAX} bytes, and this one has ${bytes}`);
+    throw new ConfigTextError(
+      `a configuration may have ${CONFIG_BYTES_MAX} bytes, and this one has ${bytes}`,
+    );
 }
 
 export function checkValueSize(json: string): void {
-  if (utf8(json).length > VALUE_BYTES_MAX) throw new ConfigMistake(TOO_LARGE);
+  if (utf8(json).length > VALUE_BYTES_MAX) throw new ConfigTextError(TOO_LARGE);
 }
 
 /** Returns the JSON of a merged file or a list of variables. */
 export function encodeDelivery(delivery: unknown): string {
   const json = JSON.stringify(delivery);
   if (json.length <= DELIVERY_CHARS_MAX) return json;
-  throw new ConfigMistake(
+  throw new ConfigTextError(
     `a merged file, or all variables, may have ${DELIVERY_CHARS_MAX} characters: deliver it as JSON`,
   );
 }
@@ -59,11 +61,11 @@ export function checkTree(root: Tree, charsMax = VALUE_BYTES_MAX): void {
     if (typeof tree === 'string') chars += tree.length;
     if (tree instanceof JsonText) chars += tree.text.length;
 
-    if (values > VALUES_MAX) throw new ConfigMistake(TOO_MANY_VALUES);
-    if (chars > charsMax) throw new ConfigMistake(TOO_LARGE);
-    if (allPathChars > PATH_CHARS_MAX) throw new ConfigMistake(TOO_LONG_PATHS);
+    if (values > VALUES_MAX) throw new ConfigTextError(TOO_MANY_VALUES);
+    if (chars > charsMax) throw new ConfigTextError(TOO_LARGE);
+    if (allPathChars > PATH_CHARS_MAX) throw new ConfigTextError(TOO_LONG_PATHS);
     if (!(tree instanceof Map || Array.isArray(tree))) return;
-    if (depth === DEPTH_MAX) throw new ConfigMistake(TOO_DEEP);
+    if (depth === DEPTH_MAX) throw new ConfigTextError(TOO_DEEP);
 
     for (const [step, inner] of tree.entries()) {
       if (typeof step === 'string') chars += step.length;

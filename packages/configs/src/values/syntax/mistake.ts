@@ -10,7 +10,7 @@ const MARKED_NAME = /\ufff9([^\ufffb]*)\ufffb/g;
 const REPEATED_NAME = /(?<=the name )".*"(?= is repeated)/;
 
 /** A text that has no value, or a value that cannot be written. Its message names lines and fields, and never quotes a value. */
-export class ConfigMistake extends Error {
+export class ConfigTextError extends Error {
   /** The line of the text, counted from 1. The message begins with it. */
   readonly line: number | undefined;
   /** The message for a secret, whose names may be secrets too. */
@@ -20,15 +20,15 @@ export class ConfigMistake extends Error {
     const marked = line === undefined ? cause : `line ${line}: ${cause}`;
     super(marked.replace(MARKED_NAME, '$1'));
     this.namelessMessage = marked.replace(MARKED_NAME, HIDDEN_NAME).replace(REPEATED_NAME, HIDDEN_NAME);
-    this.name = 'ConfigMistake';
+    this.name = 'ConfigTextError';
     this.line = line;
   }
 }
 
 /** Returns a mistake without its names, and any other error as it is. */
 export function hideNames(error: unknown): unknown {
-  if (!(error instanceof ConfigMistake)) return error;
-  return Object.assign(new ConfigMistake(error.namelessMessage), { line: error.line });
+  if (!(error instanceof ConfigTextError)) return error;
+  return Object.assign(new ConfigTextError(error.namelessMessage), { line: error.line });
 }
 
 /** Marks a part of a mistake's cause that comes from the text. */
@@ -39,7 +39,7 @@ const NAME_CHARS_MAX = 200;
 /** Throws for the line of the character at `offset`. */
 export function refuseAt(text: string, offset: number, cause: string): never {
   const { problem, line } = new SourceText(text).describe(offset, cause);
-  throw new ConfigMistake(problem, line);
+  throw new ConfigTextError(problem, line);
 }
 
 export function describeField(path: string): string {

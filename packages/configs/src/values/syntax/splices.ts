@@ -1,9 +1,9 @@
 /** Changes parts of a text, and leaves the rest byte for byte. */
 import { dropByteOrderMark } from '@muster/contract';
-import type { Field, Place, Span } from './syntax.ts';
+import type { FieldSpan, SyntaxField, TextSpan } from './syntax.ts';
 
 /** Puts `text` in the place of a span. */
-export type Splice = Span & { readonly text: string };
+export type Splice = TextSpan & { readonly text: string };
 
 const LINE_END = /\r\n?|\n/;
 
@@ -71,7 +71,11 @@ export function findRemarkEnd(text: string, offset: number): number | undefined 
 }
 
 /** Returns the comments that have lines of their own between `previousEnd` and `start`, and the one that follows `end`. */
-export function readComments(text: string, previousEnd: number, { start, end }: Span): string[] | undefined {
+export function readComments(
+  text: string,
+  previousEnd: number,
+  { start, end }: TextSpan,
+): string[] | undefined {
   const gap = (previousEnd === 0 ? '\n' : '') + text.slice(previousEnd, start);
   const remark = text.slice(end, findRemarkEnd(text, end) ?? end);
   if (!/[#!]/.test(gap + remark)) return undefined;
@@ -93,8 +97,8 @@ export function insertLines(text: string, offset: number, lines: readonly string
 }
 
 /** Puts the comments that a field has got from a layer above its line. */
-export function insertComments(text: string, old: Field, comments: readonly string[]): Splice[] {
-  const { start } = old.place as Place;
+export function insertComments(text: string, old: SyntaxField, comments: readonly string[]): Splice[] {
+  const { start } = old.place as FieldSpan;
   const known = new Set(old.comments);
   const added = comments.filter((comment) => !known.has(comment));
   const indent = findIndent(text, start);
@@ -103,7 +107,7 @@ export function insertComments(text: string, old: Field, comments: readonly stri
 }
 
 /** Removes a span, and its lines too if they have nothing else but a comment. */
-export function removeSpan(text: string, { start, end }: Span): Splice {
+export function removeSpan(text: string, { start, end }: TextSpan): Splice {
   const indent = findIndent(text, start);
   const lineEnd = findRemarkEnd(text, end);
   if (indent !== undefined && lineEnd !== undefined)

@@ -1,5 +1,5 @@
 import { escapeAsUtf16 } from '@muster/contract';
-import { ConfigMistake, describeField } from './mistake.ts';
+import { ConfigTextError, describeField } from './mistake.ts';
 
 /** JSON leaves these as they are, but readers of YAML or TOML refuse them or take them for the end of a line. */
 const UNSAFE = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g;
@@ -11,5 +11,5 @@ export function writeString(path: string, text: string): string {
 
 export function checkWellFormed(path: string, text: string): string {
   if (text.isWellFormed()) return text;
-  throw new ConfigMistake(`${describeField(path)} has half a surrogate pair, which UTF-8 cannot hold`);
+  throw new ConfigTextError(`${describeField(path)} has half a surrogate pair, which UTF-8 cannot hold`);
 }

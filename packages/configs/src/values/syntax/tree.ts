@@ -2,8 +2,8 @@
 import { JsonText } from '@muster/contract';
 
 /** A `JsonText` is a number. */
-export type Tree = null | boolean | string | JsonText | Tree[] | Members;
-export type Members = Map<string, Tree>;
+export type Tree = null | boolean | string | JsonText | Tree[] | TreeMembers;
+export type TreeMembers = Map<string, Tree>;
 
 const STRING = String.raw`"[^"\\]*(?:\\.[^"\\]*)*"`;
 const TOKEN = String.raw`[\s,:]*(${STRING}|[[\]{}]|[^\s,\]}]+)`;
@@ -15,7 +15,7 @@ export function readTree(json: string): Tree {
 
   const read = (token: string): Tree => {
     if (token === '{') {
-      const members: Members = new Map();
+      const members: TreeMembers = new Map();
       for (let name = next(); name !== '}'; name = next()) members.set(readString(name), read(next()));
       return members;
     }

@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { getScheduler } from '@muster/admission';
 import { ManualClock } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import { ClusterWatch } from './cluster-state.ts';
 import type { V1Context } from './context.ts';
 
@@ -14,7 +14,7 @@ function watchCluster(api: object, clock: ManualClock): ClusterWatch {
     clock,
     scheduler: getScheduler(clock),
     limits: { clusterPollMs: 1000 },
-    leaderlessCall: (call: CallOptions) => call,
+    leaderlessCall: (call: EtcdCallOptions) => call,
     internalCall: () => ({}),
     refuseScopedToken() {},
   };
@@ -59,7 +59,7 @@ test('a listener whose permission cannot be checked now holds up no other', asyn
   let revision = 1;
   const api = {
     // Without a quorum, a member cannot check a token that claims to be newer than its state.
-    status: async ({ token }: CallOptions) =>
+    status: async ({ token }: EtcdCallOptions) =>
       token === undefined ? { header: { memberId: 1n, revision }, leader: 0n } : new Promise(() => {}),
     memberList: async () => ({ members: [] }),
   };
@@ -89,7 +89,7 @@ test('listeners learn that their token has ended, or that the cluster no longer 
   let revision = 1;
   let isReachable = true;
   const api = {
-    async status({ token }: CallOptions) {
+    async status({ token }: EtcdCallOptions) {
       if (!isReachable) throw new KvError('TIMEOUT');
       if (!valid.has(token)) throw new KvError(token === undefined ? 'USER_EMPTY' : 'INVALID_AUTH_TOKEN');
       return { header: { memberId: 1n, revision }, leader: 1n, raftTerm: 2 };
@@ -129,7 +129,7 @@ test('polls do not keep alive the token of a caller or of a listener that has le
   const clock = new ManualClock();
   const used = new Set<string>();
   const api = {
-    async status({ token }: CallOptions) {
+    async status({ token }: EtcdCallOptions) {
       if (token === undefined) throw new KvError('USER_EMPTY');
       used.add(token);
       return { header: { memberId: 1n, revision: 1 }, leader: 1n, raftTerm: 2 };

@@ -7,12 +7,12 @@ import {
   KvError,
   type MemberResource,
 } from '@muster/contract';
-import type { CallOptions, MemberInfo } from '@muster/kv';
+import type { EtcdCallOptions, MemberInfo } from '@muster/kv';
 import { getRevision, type V1Context, type V1Deps } from './context.ts';
 
 export type ClusterListener = {
   /** Returns call options with the listener's current token. */
-  call(): CallOptions;
+  call(): EtcdCallOptions;
   onState(state: ClusterState): void;
   /** Called when the listener is not, or no longer, permitted to see the cluster. */
   onRefused(error: KvError): void;
@@ -64,7 +64,7 @@ export class ClusterWatch {
   }
 
   /** Returns a state that is at most one poll interval old. The caller must already be authorized. */
-  async state({ token }: CallOptions): Promise<ClusterState> {
+  async state({ token }: EtcdCallOptions): Promise<ClusterState> {
     const fresh = this.#context.clock.nowMs() - this.#polledAtMs < this.#context.limits.clusterPollMs;
     return this.#state && fresh ? this.#state : this.#poll(token);
   }
@@ -175,7 +175,7 @@ export class ClusterWatch {
     }
   }
 
-  async #readAs(call: CallOptions): Promise<ClusterState> {
+  async #readAs(call: EtcdCallOptions): Promise<ClusterState> {
     const { api } = this.#context;
     // The list is read locally, because the members' health matters most when there is no quorum.
     const [status, list] = await Promise.all([

@@ -7,7 +7,7 @@ import {
   type MemberMetrics,
   type StatusResource,
 } from '@muster/contract';
-import type { CallOptions, MemberInfo, StatusResult, WithHeader } from '@muster/kv';
+import type { EtcdCallOptions, MemberInfo, StatusResult, WithHeader } from '@muster/kv';
 import { linearizableRead } from '../../ops/health.ts';
 import { getRevision, type V1Context, type V1Deps } from './context.ts';
 
@@ -54,7 +54,7 @@ export class StatusSampler {
   }
 
   /** The caller must already be authorized. A gateway asks the members with its token, since it may have no login. */
-  async read(members: readonly MemberInfo[], { token }: CallOptions): Promise<ClusterStatus> {
+  async read(members: readonly MemberInfo[], { token }: EtcdCallOptions): Promise<ClusterStatus> {
     const { clock, limits } = this.#context;
     if (this.#sample === undefined || clock.nowMs() >= this.#freshUntilMs) {
       const untilMs = clock.nowMs() + limits.clusterPollMs;
@@ -106,7 +106,7 @@ export class StatusSampler {
     return { atMs, reports, readMs: await this.#timeRead(call) };
   }
 
-  async #own(call: CallOptions): Promise<Report> {
+  async #own(call: EtcdCallOptions): Promise<Report> {
     const [status, metrics] = await Promise.all([
       this.#context.api.status(call),
       this.#sources.ownMetrics?.(),
@@ -119,7 +119,7 @@ export class StatusSampler {
     return answers.flatMap(({ answer }) => (answer ? [JSON.parse(utf8Text(answer)) as Report] : []));
   }
 
-  async #timeRead(call: CallOptions): Promise<number | null> {
+  async #timeRead(call: EtcdCallOptions): Promise<number | null> {
     const { api, clock } = this.#context;
     const fromMs = clock.nowMs();
     return linearizableRead(api, call).then(
@@ -128,7 +128,7 @@ export class StatusSampler {
     );
   }
 
-  #call(): CallOptions {
+  #call(): EtcdCallOptions {
     return { ...this.#context.internalCall(), timeoutMs: TIMEOUT_MS };
   }
 }

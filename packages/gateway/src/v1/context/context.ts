@@ -1,7 +1,7 @@
 import { getClientAddress, LIMITS, Limiter, type Release } from '@muster/admission';
 import type { Configs } from '@muster/configs';
 import { formatEpoch, KvError, type MemberMetrics, permitted, unless } from '@muster/contract';
-import type { Caller, CallOptions, ResponseHeader, StatusResult, WithHeader } from '@muster/kv';
+import type { Caller, EtcdCallOptions, ResponseHeader, StatusResult, WithHeader } from '@muster/kv';
 import type { QueryPeers, Registry } from '@muster/registry';
 import { StoreContext, type StoreOptions } from '@muster/store-access';
 import type { Identities } from '../../identity/identities.ts';
@@ -17,7 +17,7 @@ export type V1Deps = StoreOptions & {
   /** Absent where neither certificates nor OIDC tokens log in. */
   readonly identities?: Identities;
   /** Resolves with the user of a token that the store checks itself, or with `undefined` if there are no users. */
-  readonly identify?: (call: CallOptions) => Promise<string | undefined>;
+  readonly identify?: (call: EtcdCallOptions) => Promise<string | undefined>;
   /** Asks the other members. A standalone gateway has `inspect` instead. */
   readonly queryPeers?: QueryPeers;
   /** Counts the renewals on sockets, which pass no middleware. */
@@ -31,7 +31,7 @@ export type V1Deps = StoreOptions & {
   /** Asks the member at these URLs, or rejects. A standalone gateway has this instead of `queryPeers` and `ownMetrics`. */
   readonly inspect?: (
     clientUrls: readonly string[],
-    call: CallOptions,
+    call: EtcdCallOptions,
   ) => Promise<{ readonly status: WithHeader<StatusResult>; readonly metrics: MemberMetrics | undefined }>;
 };
 
@@ -72,7 +72,7 @@ export class V1Context extends StoreContext {
    * Returns the last epoch seen, or asks the store if there is none. It asks as the client of `call`, because a
    * stand-alone gateway may have no user of its own, and must not let that client pass its limits.
    */
-  async epoch({ epoch: _, ...call }: CallOptions): Promise<string> {
+  async epoch({ epoch: _, ...call }: EtcdCallOptions): Promise<string> {
     if (this.#last !== UNKNOWN) return this.#epochText;
     const asked = { ...this.leaderlessCall(call), internal: true };
     const header = await permitted(this.checkLogin(asked));
@@ -83,7 +83,7 @@ export class V1Context extends StoreContext {
    * Rejects unless the store accepts the login of `call`, and resolves with the store's position. `status` is the cheapest call that
    * tells both. etcd 3.6.0 to 3.6.11 deny it to valid logins but root's, and answer them an empty transaction.
    */
-  async checkLogin(call: CallOptions): Promise<ResponseHeader> {
+  async checkLogin(call: EtcdCallOptions): Promise<ResponseHeader> {
     const status = await unless('PERMISSION_DENIED', this.api.status(call));
     return (status ?? (await this.api.txn({ compare: [], success: [], failure: [] }, call))).header;
   }
@@ -94,7 +94,7 @@ export class V1Context extends StoreContext {
   }
 
   /** Finds the newest revision by a linearizable read of `key`, which the caller must be permitted to read. */
-  async newest(key: Uint8Array, call: CallOptions): Promise<ResponseHeader> {
+  async newest(key: Uint8Array, call: EtcdCallOptions): Promise<ResponseHeader> {
     return (await this.api.range({ key, keysOnly: true }, call)).header;
   }
 
@@ -104,8 +104,8 @@ export class V1Context extends StoreContext {
    */
   async readAt<T>(
     serializable: boolean,
-    call: CallOptions,
-    read: (serializable: boolean, call: CallOptions) => Promise<T>,
+    call: EtcdCallOptions,
+    read: (serializable: boolean, call: EtcdCallOptions) => Promise<T>,
   ): Promise<T> {
     try {
       return await read(serializable, call);
@@ -121,7 +121,7 @@ export class V1Context extends StoreContext {
   }
 
   /** Reserves a slot for a stream or long poll, or throws RATE_LIMITED. Returns an idempotent release function. */
-  takeStream(call: CallOptions): Release {
+  takeStream(call: EtcdCallOptions): Release {
     const release = this.#streams.tryAcquire(getClientAddress(call));
     if (release !== undefined) return release;
     const detail = `too many streams are open for this address or server (limit ${this.limits.streams})`;
@@ -148,9 +148,9 @@ export class V1Context extends StoreContext {
     epoch?: string,
     source?: string,
     caller?: Caller,
-  ): CallOptions {
+  ): EtcdCallOptions {
     const bound = Math.min(timeoutMs ?? this.limits.deadlineMs, this.limits.deadlineMaxMs);
-    const call: { -readonly [Name in keyof CallOptions]: CallOptions[Name] } = {
+    const call: { -readonly [Name in keyof EtcdCallOptions]: EtcdCallOptions[Name] } = {
       timeoutMs: bound,
       requireLeader: 'lasting',
     };
@@ -162,7 +162,7 @@ export class V1Context extends StoreContext {
   }
 
   /** Options for a call that the gateway makes with its own permissions. */
-  internalCall(): CallOptions {
+  internalCall(): EtcdCallOptions {
     return { ...this.leaderlessCall(this.callOptions(undefined)), internal: true };
   }
 }

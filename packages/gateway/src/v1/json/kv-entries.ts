@@ -5,7 +5,7 @@ import { type EntryResource, idToHex, JsonText, toBase64 } from '@muster/contrac
 import type { KeyValue } from '@muster/kv';
 import { jsonError, jsonErrorSteps, skipWhitespace } from './json-check.ts';
 
-export type Encoding = 'auto' | 'base64' | 'json';
+export type ValueEncoding = 'auto' | 'base64' | 'json';
 type KeyName = { key: string } | { keyBase64: string };
 
 export function keyName(key: Uint8Array): KeyName {
@@ -13,7 +13,7 @@ export function keyName(key: Uint8Array): KeyName {
   return text === undefined ? { keyBase64: toBase64(key) } : { key: text };
 }
 
-export function toEntry(kv: KeyValue, encoding: Encoding = 'auto', keysOnly = false): EntryResource {
+export function toEntry(kv: KeyValue, encoding: ValueEncoding = 'auto', keysOnly = false): EntryResource {
   return {
     ...keyName(kv.key),
     ...(keysOnly ? {} : valueMembers(kv.value, encoding)),
@@ -26,7 +26,7 @@ export function toEntry(kv: KeyValue, encoding: Encoding = 'auto', keysOnly = fa
 
 function valueMembers(
   value: Uint8Array,
-  encoding: Encoding,
+  encoding: ValueEncoding,
 ): Pick<EntryResource, 'value' | 'valueBase64' | 'json'> {
   if (encoding === 'base64') return { valueBase64: toBase64(value) };
   const text = utf8TextOrUndefined(value);

@@ -9,7 +9,7 @@ export type Parameter = {
   readonly required?: boolean;
   readonly schema: JsonSchema;
 };
-export type Operation = {
+export type ApiOperation = {
   readonly id: string;
   /** As in the document: `/v1/leases/{id}`. */
   readonly path: string;
@@ -30,7 +30,7 @@ const SOURCE = new URL('../gen/openapi.json', import.meta.url);
 
 export class OpenApiDocument {
   readonly root: Raw;
-  readonly operations = new Map<string, Operation>();
+  readonly operations = new Map<string, ApiOperation>();
   readonly json: string;
 
   constructor(json: string) {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { type Field, INSTANCE_FIELDS, INSTANCE_FILTERS, NAME_FIELDS } from '@muster/services';
+import { INSTANCE_FIELDS, INSTANCE_FILTERS, type InstanceField, NAME_FIELDS } from '@muster/services';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { type JsonSchema, loadDocument } from './document.ts';
 import { FILTER_PARAMETERS, isFilter } from './validate.ts';
@@ -41,7 +41,7 @@ const SAMPLES: readonly unknown[] = [
 /** JSON Schema cannot say all that these demand, so the document allows more. */
 const STRICTER = ['url', 'address', 'ttl', 'warmup'];
 
-function assertAgrees(name: string, field: Field, schema: JsonSchema): void {
+function assertAgrees(name: string, field: InstanceField, schema: JsonSchema): void {
   const isDocumented = ajv.compile({ ...schema, components: document.root.components });
   const allowed = SAMPLES.filter((value) => isDocumented(value));
   const accepted = SAMPLES.filter((value) => field.accepts(value));

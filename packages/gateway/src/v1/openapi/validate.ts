@@ -6,7 +6,7 @@ import type { ErrorObject, ValidateFunction } from 'ajv/dist/2020.js';
 import { badRequest, type Violation } from '../../http/problem-details.ts';
 import { VALIDATORS } from '../gen/validators.ts';
 import { parseQuery } from '../params/query-string.ts';
-import type { JsonSchema, OpenApiDocument, Operation, Parameter } from './document.ts';
+import type { ApiOperation, JsonSchema, OpenApiDocument, Parameter } from './document.ts';
 
 /** Returns an empty list for a valid value. */
 type Check = (value: unknown) => readonly ErrorObject[];
@@ -28,7 +28,7 @@ const NO_VALUES: QueryValues = Object.freeze({});
 const VIOLATIONS_MAX = 10;
 
 export class OperationValidator {
-  readonly operation: Operation;
+  readonly operation: ApiOperation;
   readonly #query: ReadonlyMap<string, CheckedParameter>;
   /** Parameters named by pattern: `meta.*`. */
   readonly #queryPatterns: readonly CheckedParameter[];
@@ -36,7 +36,7 @@ export class OperationValidator {
   readonly #path: readonly CheckedParameter[];
   readonly #body: ReadonlyMap<string, Check>;
 
-  constructor(operation: Operation, document: OpenApiDocument) {
+  constructor(operation: ApiOperation, document: OpenApiDocument) {
     this.operation = operation;
     const checked = (where: Parameter['in']): CheckedParameter[] =>
       operation.parameters

@@ -1,4 +1,4 @@
-import type { LayerId, Selection } from '@muster/configs';
+import type { LayerId, LayerSelection } from '@muster/configs';
 import { isConfigName } from '@muster/contract';
 import { badRequest } from '../../http/problem-details.ts';
 
@@ -22,7 +22,7 @@ export function parseLayer(request: ConfigRequest): LayerId {
   return { name: request.path('name'), ns: request.ns, lane: request.query.lane };
 }
 
-export function parseSelection(request: ConfigRequest): Selection {
+export function parseSelection(request: ConfigRequest): LayerSelection {
   const { lane, over = [] } = request.query;
   return { names: [...requireConfigNames('over', over), request.path('name')], ns: request.ns, lane };
 }

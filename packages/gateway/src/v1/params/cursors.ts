@@ -1,7 +1,7 @@
 /** A cursor is `<epoch>.<revision>`; a page's cursor adds `.<position>[.<skip>]`. Clients treat it as opaque. */
 import { compareBytes, concatBytes, crc32c, equalBytes, keyAfter, utf8 } from '@muster/base';
 import { fromBase64, KvError, toBase64Url } from '@muster/contract';
-import type { CallOptions, ResponseHeader } from '@muster/kv';
+import type { EtcdCallOptions, ResponseHeader } from '@muster/kv';
 import { scan } from '@muster/store-access';
 import { badRequest } from '../../http/problem-details.ts';
 import { getRevision, type V1Context } from '../context/context.ts';
@@ -10,7 +10,7 @@ import type { KeySpan } from './keys.ts';
 /** The next page starts `skip` keys after `position`. */
 export type PagePosition = { readonly position: Uint8Array; readonly skip: number };
 
-export type Cursor = {
+export type ParsedCursor = {
   readonly epoch: string;
   readonly revision: number;
   readonly page?: PagePosition;
@@ -31,7 +31,7 @@ type PagedRead = {
   readonly criteria: readonly unknown[];
   readonly revision: number;
   readonly serializable: boolean;
-  readonly call: CallOptions;
+  readonly call: EtcdCallOptions;
 };
 
 /** Encodes `at` compactly. A long key becomes its prefix and the number of keys between that prefix and the key. */
@@ -92,7 +92,7 @@ const later = (a: Uint8Array, b: Uint8Array): Uint8Array => (compareBytes(a, b) 
 const CURSOR = /^([A-Za-z0-9_-]{1,64})\.(0|[1-9][0-9]{0,15})(?:\.([A-Za-z0-9_-]*)(?:\.([1-9][0-9]{0,5}))?)?$/;
 
 /** Throws BAD_REQUEST if the cursor is malformed. */
-export function parseCursor(text: string): Cursor {
+export function parseCursor(text: string): ParsedCursor {
   const match = CURSOR.exec(text);
   const revision = Number(match?.[2]);
   const position = match?.[3] === undefined ? undefined : fromBase64(match[3]);
@@ -111,10 +111,10 @@ export function parseCursor(text: string): Cursor {
  */
 export async function isOfStore(
   context: V1Context,
-  cursor: Cursor,
+  cursor: ParsedCursor,
   header: ResponseHeader,
   key: Uint8Array,
-  call: CallOptions,
+  call: EtcdCallOptions,
 ): Promise<boolean> {
   const fits = (at: ResponseHeader) =>
     cursor.epoch === context.getEpoch(at) && cursor.revision <= getRevision(at);
@@ -122,7 +122,7 @@ export async function isOfStore(
   return cursor.epoch === context.getEpoch(header) && fits(await context.newest(key, call));
 }
 
-export function foreignCursor(cursor: Cursor, epoch: string): KvError {
+export function foreignCursor(cursor: ParsedCursor, epoch: string): KvError {
   const detail =
     cursor.epoch === epoch
       ? `the cursor is ahead of the store at revision ${cursor.revision}: the store was replaced`

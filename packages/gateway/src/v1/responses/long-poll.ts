@@ -2,11 +2,11 @@
 
 import { onAbort, type Timer } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { CallOptions, ResponseHeader, WatchHandle, WatchResponse } from '@muster/kv';
+import type { EtcdCallOptions, ResponseHeader, WatchHandle, WatchResponse } from '@muster/kv';
 import { toCancelError } from '@muster/store-access';
 import { emptyReply, headerMap, type Reply } from '../../http/reply.ts';
 import { getRevision, type V1Context } from '../context/context.ts';
-import { type Cursor, foreignCursor, formatCursor, isOfStore } from '../params/cursors.ts';
+import { foreignCursor, formatCursor, isOfStore, type ParsedCursor } from '../params/cursors.ts';
 import { type EtagList, matchesNone } from '../params/etags.ts';
 import type { KeySpan } from '../params/keys.ts';
 
@@ -29,11 +29,11 @@ type ConditionalGet = {
   /** Waits for the next change, whatever the current state is. */
   readonly fromNow?: boolean | undefined;
   /** Waits for a change after this cursor. */
-  readonly since?: Cursor | undefined;
+  readonly since?: ParsedCursor | undefined;
   /** Called when a permitted request begins to wait. The result is called when it has ended. */
   readonly onWait?: (() => () => void) | undefined;
   readonly signal: () => AbortSignal | undefined;
-  readonly call: CallOptions;
+  readonly call: EtcdCallOptions;
 };
 
 /** Responds at once or when the selection changes, or with 304 if it does not change in time. */

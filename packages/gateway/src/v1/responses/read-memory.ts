@@ -1,6 +1,6 @@
 import type { MemoryBudget } from '@muster/admission';
 import { KvError } from '@muster/contract';
-import type { Caller, CallOptions } from '@muster/kv';
+import type { Caller, EtcdCallOptions } from '@muster/kv';
 
 /** Charges the bytes that an unfinished result has gained. Throws if the client has left or has been evicted. */
 export type Hold = (bytes: number) => void;
@@ -11,8 +11,8 @@ export type Hold = (bytes: number) => void;
  */
 export async function withReadMemory<T>(
   budget: MemoryBudget,
-  call: CallOptions,
-  gather: (call: CallOptions, hold: Hold) => Promise<T>,
+  call: EtcdCallOptions,
+  gather: (call: EtcdCallOptions, hold: Hold) => Promise<T>,
 ): Promise<T> {
   const { address = '', connection = call } = call.caller ?? {};
   let isEvicted = false;

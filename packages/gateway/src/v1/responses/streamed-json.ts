@@ -2,10 +2,10 @@
 import { abortedWhen } from '@muster/admission';
 import { utf8 } from '@muster/base';
 import { KvError, writeJson } from '@muster/contract';
-import type { Listing } from '@muster/registry';
+import type { CatalogListing } from '@muster/registry';
 import type { Context } from 'hono';
 import { abortResponseIn } from '../../http/open-requests.ts';
-import type { Chunk, Reply, ReplyHeaders } from '../../http/reply.ts';
+import type { BodyChunk, Reply, ReplyHeaders } from '../../http/reply.ts';
 import { clientIdIn } from '../../http/request-body.ts';
 import type { V1Context } from '../context/context.ts';
 
@@ -130,7 +130,7 @@ export function listingJson(
   context: V1Context,
   hono: Context,
   body: object,
-  listing: Listing<unknown>,
+  listing: CatalogListing<unknown>,
   headers: ReplyHeaders,
 ): Reply {
   return chunkedJson(context, hono, encodeChunks(body, listing), listing.bytes, headers);
@@ -140,7 +140,7 @@ export function listingJson(
 export function chunkedJson(
   context: V1Context,
   hono: Context,
-  chunks: Iterable<Chunk>,
+  chunks: Iterable<BodyChunk>,
   bytes: number,
   headers: ReplyHeaders,
 ): Reply {
@@ -153,18 +153,18 @@ export function chunkedJson(
   return { status: 200, headers, body };
 }
 
-function* encodeChunks(body: object, listing: Listing<unknown>): Generator<Chunk, void> {
+function* encodeChunks(body: object, listing: CatalogListing<unknown>): Generator<BodyChunk, void> {
   yield JSON.stringify(body).slice(0, -']}'.length);
   for (let i = 0; i < listing.chunks; i++) yield listing.chunk(i);
   yield listing.more ? '],"more":true}' : ']}';
 }
 
-const toBytes = (chunk: Chunk): Uint8Array => (typeof chunk === 'string' ? utf8(chunk) : chunk);
+const toBytes = (chunk: BodyChunk): Uint8Array => (typeof chunk === 'string' ? utf8(chunk) : chunk);
 
 function createStream(
   context: V1Context,
   hono: Context,
-  parts: Iterable<Chunk>,
+  parts: Iterable<BodyChunk>,
   heldBytes: number,
 ): ReadableStream<Uint8Array> {
   const clientId = clientIdIn(hono);

@@ -13,7 +13,7 @@ import {
   toConfigLayerKey,
   unless,
 } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import { toLaneNamespace } from '@muster/services';
 import { emptyReply, headerMap, type Reply } from '../../http/reply.ts';
 import { withoutCredentials } from '../../tokens/token-checker.ts';
@@ -99,7 +99,7 @@ export async function getUser(
 }
 
 /** Every user may read its own roles. */
-async function listPermissions({ api }: V1Context, name: string, call: CallOptions) {
+async function listPermissions({ api }: V1Context, name: string, call: EtcdCallOptions) {
   const { roles } = await api.userGet({ name }, call);
   if (roles.includes(ROOT)) return [{ permType: 'READWRITE', key: 'AA==', range_end: 'AA==' }];
   const found = await Promise.all(roles.map((role) => api.roleGet({ role }, call)));
@@ -116,7 +116,7 @@ async function listPermissions({ api }: V1Context, name: string, call: CallOptio
 /** Rejects if it cannot tell, as a gateway may not. */
 export async function findCurrentUser(
   { identities, identify }: Pick<V1Deps, 'identities' | 'identify'>,
-  call: CallOptions,
+  call: EtcdCallOptions,
 ): Promise<CurrentUser> {
   const found = await identities?.describe(call);
   if (found) return found;

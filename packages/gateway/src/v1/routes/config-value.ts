@@ -1,6 +1,6 @@
 /** `GET /v1/configs/{name}`: a value, a text, or a long poll. */
 import { utf8 } from '@muster/base';
-import { createVersionTag, type FollowRequest, type Selection, type Value } from '@muster/configs';
+import { createVersionTag, type FollowRequest, type LayerSelection, type Value } from '@muster/configs';
 import { CONFIG_FORMATS, decodeBinaryValue, KvError } from '@muster/contract';
 import { isBrowser } from '../../http/origin-policy.ts';
 import { badRequest, problemResponse } from '../../http/problem-details.ts';
@@ -155,7 +155,7 @@ function toJsonReply(json: string | Uint8Array, headers: ReplyHeaders): Reply {
 }
 
 /** The ETag lets a client wait for the configuration to be written. */
-function reportMissing(request: Request, { names, ns }: Selection, tag: string): Reply {
+function reportMissing(request: Request, { names, ns }: LayerSelection, tag: string): Reply {
   const detail = `there is no configuration ${names.join(' or ')} for the namespace ${ns}`;
   return problemResponse(new KvError('NOT_FOUND', { detail }), about(request.hono), { etag: `"${tag}"` });
 }

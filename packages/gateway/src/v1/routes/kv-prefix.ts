@@ -3,22 +3,29 @@
 import { binaryString, compareBytes, fromBinaryString, keyAfter, prefixEnd, utf8 } from '@muster/base';
 import { type KeyPage, KvError } from '@muster/contract';
 import { countBytes } from '@muster/etcd';
-import type { CallOptions, KeyValue, RangeResult, ResponseHeader, SortOrder, SortTarget } from '@muster/kv';
+import type {
+  EtcdCallOptions,
+  KeyValue,
+  RangeResult,
+  ResponseHeader,
+  SortOrder,
+  SortTarget,
+} from '@muster/kv';
 import { coversRegistry } from '@muster/services';
-import { type Sample, scan, startingOver } from '@muster/store-access';
+import { type ScanTotals, scan, startingOver } from '@muster/store-access';
 import { badRequest } from '../../http/problem-details.ts';
 import { emptyReply, type Reply } from '../../http/reply.ts';
 import { getRevision, type V1Context } from '../context/context.ts';
 import { keyName, toEntry } from '../json/kv-entries.ts';
 import { requireAllowedParams, requireValues } from '../params/allowed-params.ts';
 import {
-  type Cursor,
   decodePosition,
   encodePosition,
   foreignCursor,
   formatCursor,
   isOfStore,
   type PagePosition,
+  type ParsedCursor,
   parseCursor,
 } from '../params/cursors.ts';
 import { hashSelection, parsePrefer } from '../params/etags.ts';
@@ -47,10 +54,10 @@ type ListRequest = V1Request<'listKeys'>;
 type PageRead = {
   readonly query: ListRequest['query'];
   readonly span: Required<KeySpan>;
-  readonly cursor: Cursor | undefined;
-  readonly sample: Sample;
+  readonly cursor: ParsedCursor | undefined;
+  readonly sample: ScanTotals;
   readonly serializable: boolean;
-  readonly call: CallOptions;
+  readonly call: EtcdCallOptions;
 };
 
 export async function listKeys(context: V1Context, request: ListRequest): Promise<Reply> {
@@ -60,7 +67,7 @@ export async function listKeys(context: V1Context, request: ListRequest): Promis
   if (key) return getKey(context, request, key);
   checkCombination(query);
   const cursor = query.cursor === undefined ? undefined : parseCursor(query.cursor);
-  const attempt = (sample: Sample) => readListing(context, request, { span, cursor, sample });
+  const attempt = (sample: ScanTotals) => readListing(context, request, { span, cursor, sample });
   const isCurrent = cursor === undefined && !query.at;
   const read = () => (isCurrent ? startingOver(context.limits, attempt) : attempt({ items: 0, bytes: 0 }));
   return respondConditionally(context, { getSpan: () => span, read, ...parseLongPoll(request) });
@@ -275,7 +282,7 @@ async function readPage(context: V1Context, read: PageRead): Promise<Page> {
 async function readPlain(
   context: V1Context,
   options: Parameters<typeof scan>[1],
-  call: CallOptions,
+  call: EtcdCallOptions,
   hold: Hold,
 ): Promise<Page> {
   const { limits } = context;
@@ -319,7 +326,7 @@ async function readGrouped(
   query: ListRequest['query'],
   options: Parameters<typeof scan>[1],
   limit: number,
-  call: CallOptions,
+  call: EtcdCallOptions,
   hold: Hold,
 ): Promise<Page> {
   const { limits } = context;

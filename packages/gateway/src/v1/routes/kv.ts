@@ -1,8 +1,8 @@
 import { utf8 } from '@muster/base';
 import { idToHex, ifModRevision, KvError, type PutResource, parseSeconds } from '@muster/contract';
 import type {
-  CallOptions,
   Compare,
+  EtcdCallOptions,
   KeyValue,
   PutRequest,
   RequestOp,
@@ -146,7 +146,7 @@ async function putUnconditionally(
   context: V1Context,
   put: PutRequest,
   isAsked: boolean,
-  call: CallOptions,
+  call: EtcdCallOptions,
 ): Promise<PutOutcome> {
   try {
     return await context.api.put(put, call);
@@ -256,7 +256,7 @@ async function writeIf(
   key: Uint8Array,
   op: RequestOp,
   compare: readonly Compare[],
-  call: CallOptions,
+  call: EtcdCallOptions,
 ): Promise<WriteResult> {
   if (compare.length === 0 && op.type === 'deleteRange') {
     const { header, ...deleteRange } = await context.api.deleteRange(op.deleteRange, call);
@@ -273,7 +273,7 @@ async function writeIf(
 type Conditions = {
   readonly compare: readonly Compare[];
   /** Options that bind the write to the store that issued the ETags. */
-  readonly call: CallOptions;
+  readonly call: EtcdCallOptions;
 };
 
 /** Translates If-Match and If-None-Match into the compares of a transaction. */
@@ -310,7 +310,7 @@ async function chooseRevision(
   context: V1Context,
   key: Uint8Array,
   revisions: readonly number[],
-  call: CallOptions,
+  call: EtcdCallOptions,
 ): Promise<number> {
   if (revisions.length === 1) return revisions[0] as number;
   const { kvs, header } = await context.api.range({ key, keysOnly: true }, call);

@@ -2,7 +2,7 @@
 import { sortInSteps } from '@muster/base';
 import { idToHex, KvError, leaseIdFromHex, type Problem, parseSeconds } from '@muster/contract';
 import { ITEM_BYTES, LEASE_ID_BYTES } from '@muster/etcd';
-import type { CallOptions, ResponseHeader } from '@muster/kv';
+import type { EtcdCallOptions, ResponseHeader } from '@muster/kv';
 import { badRequest, toProblem } from '../../http/problem-details.ts';
 import { emptyReply, headerMap, type ReplyHeaders } from '../../http/reply.ts';
 import { getRevision, type V1Context } from '../context/context.ts';
@@ -88,7 +88,7 @@ function inHexOrder(a: bigint, b: bigint): number {
  * Renews leases, named in hexadecimal, each with a result of its own. `revision` is the store's, or 0 if it never answered.
  * Throws if the token is refused or the client has left.
  */
-export async function renewLeases(context: V1Context, ids: readonly string[], call: CallOptions) {
+export async function renewLeases(context: V1Context, ids: readonly string[], call: EtcdCallOptions) {
   const deadlineMs = context.clock.nowMs() + (call.timeoutMs ?? context.limits.deadlineMs);
   const results: Renewal[] = [];
   const { caller } = call;

@@ -10,13 +10,13 @@ import {
   type TxnResultResource,
 } from '@muster/contract';
 import { ITEM_BYTES, txnBytes } from '@muster/etcd';
-import type { Compare, KeyValue, RequestOp, ResponseOp, TxnRequest, TxnResult } from '@muster/kv';
+import type { Compare, EtcdTxnResult, KeyValue, RequestOp, ResponseOp, TxnRequest } from '@muster/kv';
 import { coversRegistry } from '@muster/services';
 import { badRequest } from '../../http/problem-details.ts';
 import type { Reply } from '../../http/reply.ts';
 import { getRevision, type V1Context } from '../context/context.ts';
 import type { JsonMembers } from '../json/json-text.ts';
-import { type Encoding, toEntry } from '../json/kv-entries.ts';
+import { toEntry, type ValueEncoding } from '../json/kv-entries.ts';
 import { namedLease, toKeySpan, valueBytes } from '../params/keys.ts';
 import { storeHeaders } from '../responses/json-response.ts';
 import { lazy, lazyMap, streamedJson } from '../responses/streamed-json.ts';
@@ -138,8 +138,8 @@ function toOp(op: TxnOpResource, position: BodyPosition): RequestOp {
 }
 
 function toTxnResult(
-  result: TxnResult,
-  encoding: Encoding,
+  result: EtcdTxnResult,
+  encoding: ValueEncoding,
   request: TxnRequestResource | undefined,
   // The store, like etcd, gives a nested transaction no revision.
   revision = result.revision,
@@ -152,11 +152,11 @@ function toTxnResult(
   };
 }
 
-const previous = (kv: KeyValue, encoding: Encoding) => lazy(() => toEntry(kv, encoding));
+const previous = (kv: KeyValue, encoding: ValueEncoding) => lazy(() => toEntry(kv, encoding));
 
 function toOpResult(
   response: ResponseOp,
-  encoding: Encoding,
+  encoding: ValueEncoding,
   op: TxnOpResource | undefined,
   revision: number,
 ): TxnOpResultResource {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KvError } from '@muster/contract';
-import type { CallOptions, RangeRequest, TxnRequest } from '@muster/kv';
+import type { EtcdCallOptions, RangeRequest, TxnRequest } from '@muster/kv';
 import { json, putJson, testV1 } from '../../../test/v1-harness.ts';
 
 const INSTANCE = '/v1/services/a/instances/1';
@@ -130,7 +130,7 @@ test('a precondition on an instance requires read permission', async (t) => {
   const { api, write } = start();
   assert.equal((await write('PUT')).status, 201);
   const range = api.range.bind(api);
-  t.mock.method(api, 'range', (request: RangeRequest, call?: CallOptions) =>
+  t.mock.method(api, 'range', (request: RangeRequest, call?: EtcdCallOptions) =>
     call?.internal ? range(request) : Promise.reject(new KvError('PERMISSION_DENIED')),
   );
   for (const method of ['PUT', 'DELETE'])

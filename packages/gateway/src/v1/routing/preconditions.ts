@@ -1,7 +1,7 @@
 /** Preconditions on writes (RFC 9110 section 13.1). Each one is either evaluated or refused. */
 
 import { badRequest } from '../../http/problem-details.ts';
-import type { Operation } from '../openapi/document.ts';
+import type { ApiOperation } from '../openapi/document.ts';
 import { type EtagList, matchRevisions, parseEtags } from '../params/etags.ts';
 
 const HEADERS = ['If-Match', 'If-None-Match', 'If-Unmodified-Since'].map((name) => ({
@@ -14,7 +14,7 @@ type HasHeaders = { header(name: string): string | undefined };
 type Preconditions = { readonly match: EtagList | undefined; readonly none: EtagList | undefined };
 
 /** Returns the headers that an operation must refuse. Reads refuse none, because caches and browsers add them. */
-export function unsupportedPreconditions({ method, parameters }: Operation): typeof HEADERS {
+export function unsupportedPreconditions({ method, parameters }: ApiOperation): typeof HEADERS {
   if (method === 'get') return [];
   return HEADERS.filter(
     ({ name }) => !parameters.some((parameter) => parameter.in === 'header' && parameter.name === name),

@@ -7,7 +7,7 @@ import {
   parseDurationMs,
 } from '@muster/contract';
 import { callWhenDecoded, FREE_BYTES, LONG_REQUEST_BYTES } from '@muster/etcd';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import { withAdvice } from '@muster/store-access';
 import { type Context, Hono } from 'hono';
 import { getCertificate, readBearerToken, withSchemeAdvice } from '../../http/credentials.ts';
@@ -21,7 +21,7 @@ import { clientIdIn } from '../../http/request-body.ts';
 import { getPath, splitUrl } from '../../http/request-target.ts';
 import type { V1Context } from '../context/context.ts';
 import { JsonMembers } from '../json/json-text.ts';
-import type { OpenApiDocument, Operation } from '../openapi/document.ts';
+import type { ApiOperation, OpenApiDocument } from '../openapi/document.ts';
 import { OperationValidator } from '../openapi/validate.ts';
 import { percentDecode } from '../params/query-string.ts';
 import { PathRouter } from './path-router.ts';
@@ -64,7 +64,7 @@ export class V1Request<Op extends OperationId> {
   readonly query: OperationQuery<Op>;
   /** The raw path and query. */
   readonly url: { readonly path: string; readonly query: string };
-  readonly call: CallOptions;
+  readonly call: EtcdCallOptions;
   /** The client accepts this member's own state, which needs no leader. */
   readonly serializable: boolean;
   readonly #context: V1Context;
@@ -221,7 +221,7 @@ export function createRouter(context: V1Context, document: OpenApiDocument, hand
   const app = new Hono({ getPath, router: new PathRouter() });
   const paths = new PathRouter<string>();
   for (const id of Object.keys(handlers) as OperationId[]) {
-    const operation = document.operations.get(id) as Operation;
+    const operation = document.operations.get(id) as ApiOperation;
     const { method, path } = operation;
     const validator = new OperationValidator(operation, document);
     paths.add('ALL', honoPath(path), path);
@@ -282,7 +282,7 @@ function refuseUnmatched(c: Context, document: OpenApiDocument, paths: PathRoute
 }
 
 /** etcd knows no epochs, so the gateway checks. A Muster store checks again, in case it is replaced meanwhile. */
-async function requireEpoch(context: V1Context, call: CallOptions): Promise<void> {
+async function requireEpoch(context: V1Context, call: EtcdCallOptions): Promise<void> {
   const epoch = await context.epoch(call);
   if (call.epoch === epoch) return;
   throw new KvError('FOREIGN_EPOCH', {

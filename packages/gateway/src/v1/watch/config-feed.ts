@@ -1,6 +1,6 @@
-import type { Follower, Instruction, Selection } from '@muster/configs';
+import type { Follower, Instruction, LayerSelection } from '@muster/configs';
 import { KvError } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import type { V1Context } from '../context/context.ts';
 import type { FeedSink } from './feed.ts';
 
@@ -9,14 +9,14 @@ type ConfigSink = Pick<FeedSink, 'hasRoom' | 'subscribed' | 'progress' | 'end'> 
 };
 
 /** Stands in for a `Feed` to send the promoted value of configurations over HTTP. It is no caller of any service. */
-export class ConfigFeed {
+export class HttpConfigFeed {
   readonly mayHaveView = false;
   readonly #follower: Follower;
   readonly #sink: ConfigSink;
   /** The revision of the last frame. */
   #revision: number | undefined;
 
-  constructor(context: V1Context, selection: Selection, call: CallOptions, sink: ConfigSink) {
+  constructor(context: V1Context, selection: LayerSelection, call: EtcdCallOptions, sink: ConfigSink) {
     this.#sink = sink;
     // The stream outlives its request, whose caller ends with the response's head.
     const { caller: _, ...lasting } = call;

@@ -2,7 +2,7 @@
 import { binaryString, type Steps, TextMap } from '@muster/base';
 import { chained } from '@muster/etcd';
 import type { Event, WatchBatch } from '@muster/kv';
-import type { Selection } from './selection.ts';
+import type { FeedSelection } from './selection.ts';
 
 /** A revision caches frames for this many subscription ids and formats. Others are built per socket. */
 const FRAMES_CACHED_MAX = 64;
@@ -70,7 +70,7 @@ const cache = new WeakMap<readonly Event[], Map<string, BatchEncoding>>();
 /** Selected events are encoded by revision. `merge` yields a single revision with the last event of each key. */
 export function getEncoding(
   batch: WatchBatch,
-  selection: Selection,
+  selection: FeedSelection,
   merge: boolean,
   partBytes: number,
 ): BatchEncoding {
@@ -84,13 +84,13 @@ export function getEncoding(
   return encoding;
 }
 
-function eventsFor({ prevKv }: Selection, events: readonly Event[]): Iterable<Event> {
+function eventsFor({ prevKv }: FeedSelection, events: readonly Event[]): Iterable<Event> {
   return prevKv ? chained(events) : events;
 }
 
 function* encodeEach(
   { events }: WatchBatch,
-  selection: Selection,
+  selection: FeedSelection,
   partBytes: number,
 ): Steps<EncodedRevision[]> {
   const out: EncodedRevision[] = [];
@@ -110,7 +110,11 @@ function* encodeEach(
   return out;
 }
 
-function* encodeMerged(batch: WatchBatch, selection: Selection, partBytes: number): Steps<EncodedRevision[]> {
+function* encodeMerged(
+  batch: WatchBatch,
+  selection: FeedSelection,
+  partBytes: number,
+): Steps<EncodedRevision[]> {
   const last = new TextMap<string>();
   for (const event of eventsFor(selection, batch.events)) {
     const key = binaryString(event.kv.key);

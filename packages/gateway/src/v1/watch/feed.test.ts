@@ -12,7 +12,7 @@ import { toResources } from '../../../test/resources.ts';
 import { gatewayLimits } from '../../limits/gateway-limits.ts';
 import { V1Context } from '../context/context.ts';
 import { Feed, type FeedOptions, type FeedSink } from './feed.ts';
-import { kvSelection, type Selection, serviceSelection } from './selection.ts';
+import { type FeedSelection, kvSelection, serviceSelection } from './selection.ts';
 
 const NO_HEADER = { clusterId: 0n, memberId: 0n, raftTerm: 0 };
 
@@ -48,7 +48,7 @@ function setup(budget = new MemoryBudget()) {
   const log = { debug() {}, info() {}, warn() {} };
   const deps = { api, clock, prng: new Prng(1), limits: gatewayLimits(), log, budget };
   const context = new V1Context({ ...deps, ...toResources(new Registry(deps)) });
-  const counted = (selection: Selection): Selection => {
+  const counted = (selection: FeedSelection): FeedSelection => {
     const look = <T>(result: T): T => {
       clock.looks++;
       return result;

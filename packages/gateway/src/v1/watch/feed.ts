@@ -11,12 +11,12 @@ import {
 import type { Steps } from '@muster/base';
 import { type GapReason, isRefusal, KvError } from '@muster/contract';
 import { chargeForEvents } from '@muster/etcd';
-import type { CallOptions, ResponseHeader, WatchBatch, WatchHandle, WatchResponse } from '@muster/kv';
-import { type Sample, startingOver, toCancelError } from '@muster/store-access';
+import type { EtcdCallOptions, ResponseHeader, WatchBatch, WatchHandle, WatchResponse } from '@muster/kv';
+import { type ScanTotals, startingOver, toCancelError } from '@muster/store-access';
 import { getRevision, type V1Context } from '../context/context.ts';
-import { type Cursor, formatCursor } from '../params/cursors.ts';
+import { formatCursor, type ParsedCursor } from '../params/cursors.ts';
 import { type BatchEncoding, type EncodedRevision, getEncoding } from './event-encoding.ts';
-import type { Selection } from './selection.ts';
+import type { FeedSelection } from './selection.ts';
 import { instanceSnapshot, keySnapshot } from './snapshot.ts';
 
 /** Receives a feed's output, in the order in which the client must see it. */
@@ -42,10 +42,10 @@ export type FeedOptions = {
   /** Without `from` and `snapshot`, the feed begins at this revision. By default it begins whenever its watch does. */
   readonly startRevision?: number;
   /** Resumes after this cursor. */
-  readonly from: Cursor | undefined;
+  readonly from: ParsedCursor | undefined;
   readonly snapshot: boolean;
   readonly coalesce: boolean;
-  readonly call: CallOptions;
+  readonly call: EtcdCallOptions;
   /** Feeds that share a send buffer share this, so that only one page of a snapshot is in memory at a time. */
   readonly snapshotPages: Limiter;
   /** The client whose budget is charged. */
@@ -68,7 +68,7 @@ const EVICTED = new KvError('TOO_MANY_REQUESTS');
 
 export class Feed {
   readonly #context: V1Context;
-  readonly #selection: Selection;
+  readonly #selection: FeedSelection;
   readonly #sink: FeedSink;
   readonly #options: FeedOptions;
   /** It exists only during a snapshot, because its signal is as large as the rest of an idle feed. */
@@ -98,7 +98,7 @@ export class Feed {
   /** Accounts for the selection and the token, if they are unusually long. */
   #retained: BudgetShare | undefined;
 
-  constructor(context: V1Context, selection: Selection, sink: FeedSink, options: FeedOptions) {
+  constructor(context: V1Context, selection: FeedSelection, sink: FeedSink, options: FeedOptions) {
     this.#context = context;
     this.#selection = selection;
     this.#sink = sink;
@@ -406,7 +406,7 @@ export class Feed {
   }
 
   async #sendSnapshot(
-    sample: Sample,
+    sample: ScanTotals,
     replace: boolean,
     onSubscribed?: (revision: number) => void,
   ): Promise<number> {

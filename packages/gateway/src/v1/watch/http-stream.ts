@@ -2,7 +2,7 @@
 
 import type { BudgetShare } from '@muster/admission';
 import { repeat } from '@muster/base';
-import type { Selection as ConfigSelection, Instruction } from '@muster/configs';
+import type { Instruction, LayerSelection } from '@muster/configs';
 import type { GapReason, KvError, StreamFrame } from '@muster/contract';
 import { toProblem } from '../../http/problem-details.ts';
 import { headerMap, type Reply, type ReplyHeaders } from '../../http/reply.ts';
@@ -12,15 +12,15 @@ import { formatCursor } from '../params/cursors.ts';
 import { RETRY_MS } from '../responses/event-source.ts';
 import { ClusterFeed } from './cluster-feed.ts';
 import { encodeOnce, toOneLine } from './config-encoding.ts';
-import { ConfigFeed } from './config-feed.ts';
+import { HttpConfigFeed } from './config-feed.ts';
 import type { EncodedRevision } from './event-encoding.ts';
 import { Feed, type FeedOptions, type FeedSink } from './feed.ts';
 import { RoutingFeed } from './routing-feed.ts';
-import type { Selection } from './selection.ts';
+import type { FeedSelection } from './selection.ts';
 
 export type StreamFormat = 'sse' | 'ndjson';
 
-export type StreamSelection = Selection | ConfigSelection | 'cluster';
+export type StreamSelection = FeedSelection | LayerSelection | 'cluster';
 
 type StreamRequest = FeedOptions & {
   readonly format: StreamFormat;
@@ -65,7 +65,7 @@ export class HttpWatch implements FeedSink {
   readonly #request: StreamRequest;
   readonly #release: () => void;
   readonly #routing: RoutingFeed | undefined;
-  readonly feed: Feed | ClusterFeed | ConfigFeed;
+  readonly feed: Feed | ClusterFeed | HttpConfigFeed;
   #sink: ReadableStreamDefaultController<Uint8Array> | undefined;
   /** Accounts for bytes that are queued but not yet handed to Node. */
   readonly #unsent: BudgetShare;
@@ -94,7 +94,7 @@ export class HttpWatch implements FeedSink {
         onRefused: (error) => this.end(error),
       });
     }
-    if ('names' in selection) return new ConfigFeed(this.#context, selection, request.call, this);
+    if ('names' in selection) return new HttpConfigFeed(this.#context, selection, request.call, this);
     return new Feed(this.#context, selection, this, request);
   }
 

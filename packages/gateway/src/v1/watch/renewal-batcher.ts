@@ -1,5 +1,5 @@
 import type { Timer } from '@muster/base';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import type { V1Context, V1Deps } from '../context/context.ts';
 import { renewLeases } from '../routes/leases.ts';
 
@@ -24,7 +24,7 @@ export class RenewalBatcher {
   }
 
   /** Works like `renewLeases`. `lingerMs` counts from the previous batch, so a quiet server holds nothing back. */
-  renew(ids: readonly string[], lingerMs: number, call: CallOptions): ReturnType<typeof renewLeases> {
+  renew(ids: readonly string[], lingerMs: number, call: EtcdCallOptions): ReturnType<typeof renewLeases> {
     const { clock } = this.#context;
     this.#rate?.take({ address: call.source, token: call.token }, '/v1/leases/keepalive');
     return new Promise((resolve) => {

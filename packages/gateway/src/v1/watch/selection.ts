@@ -7,7 +7,7 @@ import { keyName, toEntry } from '../json/kv-entries.ts';
 import { type KeySpan, toKeySpan } from '../params/keys.ts';
 
 /** Selections with equal `span`, `filters` and `prevKv` share the store's event batches. */
-export type Selection = {
+export type FeedSelection = {
   readonly span: KeySpan;
   readonly filters: readonly WatchFilter[];
   readonly prevKv: boolean;
@@ -19,7 +19,7 @@ export type Selection = {
   event(event: Event, isBrief?: boolean): string | undefined;
 };
 
-export function kvSelection(from: KvSelection): Selection {
+export function kvSelection(from: KvSelection): FeedSelection {
   const keysOnly = from.keysOnly === true;
   const prevKv = from.prevKv === true;
   return {
@@ -47,19 +47,19 @@ function kvEvent({ type, kv, prevKv }: Event, keysOnly: boolean): string {
 }
 
 /** The callers of a service mostly select alike, and then share one object. Only short selections are kept. */
-const recent = new Map<string, Selection>();
+const recent = new Map<string, FeedSelection>();
 const RECENT_MAX = 4096;
 const RECENT_CHARS_MAX = 256;
 
 /** Serializes the events that the registry reports for a selection of instances. */
-export function serviceSelection(registry: Registry, from: ServiceSelection): Selection {
+export function serviceSelection(registry: Registry, from: ServiceSelection): FeedSelection {
   const text = JSON.stringify(from);
   const selection = recent.get(text) ?? buildServiceSelection(registry, from);
   if (text.length <= RECENT_CHARS_MAX) setRecent(recent, text, selection, RECENT_MAX);
   return selection;
 }
 
-function buildServiceSelection(registry: Registry, from: ServiceSelection): Selection {
+function buildServiceSelection(registry: Registry, from: ServiceSelection): FeedSelection {
   const { span, query, shape, toEvent } = registry.select(from);
   return {
     span,

@@ -1,9 +1,9 @@
 /** The two sources of a subscription's snapshot. */
 import { type Steps, utf8Text } from '@muster/base';
 import { countBytes } from '@muster/etcd';
-import type { Caller, CallOptions } from '@muster/kv';
-import type { InstanceQuery, Listing } from '@muster/registry';
-import { type Sample, type Slice, scan } from '@muster/store-access';
+import type { Caller, EtcdCallOptions } from '@muster/kv';
+import type { CatalogListing, InstanceQuery } from '@muster/registry';
+import { type ScanSlice, type ScanTotals, scan } from '@muster/store-access';
 import { getRevision, type V1Context } from '../context/context.ts';
 import { toEntry } from '../json/kv-entries.ts';
 import type { KeySpan } from '../params/keys.ts';
@@ -20,18 +20,18 @@ type SnapshotSource = {
   close?(): void;
 };
 
-type ChargedCall = CallOptions & { readonly caller: Required<Pick<Caller, 'hold'>> };
+type ChargedCall = EtcdCallOptions & { readonly caller: Required<Pick<Caller, 'hold'>> };
 
 /** Reads keys from the store, a slice at a time. Nothing is held between the slices. */
 export function keySnapshot(
   { api, limits }: V1Context,
-  options: { readonly span: KeySpan; readonly keysOnly: boolean; readonly sample: Sample },
+  options: { readonly span: KeySpan; readonly keysOnly: boolean; readonly sample: ScanTotals },
   call: ChargedCall,
 ): SnapshotSource {
   const slices = scan(api, options, limits, call);
   return {
     async next() {
-      const slice = (await slices.next()).value as Slice;
+      const slice = (await slices.next()).value as ScanSlice;
       call.caller.hold(countBytes(slice.kvs));
       const steps = (send: Send) =>
         sendKeys(slice, options.keysOnly, limits.outFrameBytes, send, call.caller);
@@ -41,7 +41,7 @@ export function keySnapshot(
 }
 
 function* sendKeys(
-  { kvs, more }: Slice,
+  { kvs, more }: ScanSlice,
   keysOnly: boolean,
   frameBytes: number,
   send: Send,
@@ -65,18 +65,18 @@ function* sendKeys(
 }
 
 /** A slow reader keeps a listing that the catalog may have dropped. It exists once, so only its oldest reader pays. */
-const readers = new WeakMap<Listing<unknown>, Set<(bytes: number) => void>>();
+const readers = new WeakMap<CatalogListing<unknown>, Set<(bytes: number) => void>>();
 
 /** Sends the catalog's encoded answer, a chunk at a time. `keep` charges the client for the rest of the snapshot. */
 export function instanceSnapshot(
   context: V1Context,
   query: InstanceQuery,
-  call: CallOptions,
+  call: EtcdCallOptions,
   keep: (bytes: number) => void,
 ): SnapshotSource {
-  let open: { readonly revision: number; readonly listing: Listing<unknown> } | undefined;
+  let open: { readonly revision: number; readonly listing: CatalogListing<unknown> } | undefined;
   let sent = 0;
-  const chargeOldest = (listing: Listing<unknown>) =>
+  const chargeOldest = (listing: CatalogListing<unknown>) =>
     readers.get(listing)?.values().next().value?.(listing.bytes);
   const list = async () => {
     const { header, listing } = await context.registry.listInstances(query, call);
@@ -98,7 +98,7 @@ export function instanceSnapshot(
   };
 }
 
-function* sendChunk(listing: Listing<unknown>, index: number, send: Send): Steps<void> {
+function* sendChunk(listing: CatalogListing<unknown>, index: number, send: Send): Steps<void> {
   const chunk = listing.chunk(index);
   yield;
   send(`[${utf8Text(chunk.subarray(index === 0 ? 0 : ','.length))}]`, index + 1 < listing.chunks);

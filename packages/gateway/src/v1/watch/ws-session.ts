@@ -15,7 +15,7 @@ import {
   type ServerFrame,
   WATCH_VERSION,
 } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import type { SocketClient } from '@muster/registry';
 import type { RawData, WebSocket } from 'ws';
 import { socketToken } from '../../http/credentials.ts';
@@ -292,7 +292,7 @@ export class WsSession {
     for (const frame of early) this.#handle(frame);
   }
 
-  #call(): CallOptions {
+  #call(): EtcdCallOptions {
     const call = this.#context.callOptions(undefined, this.#token, undefined, this.#self.address);
     return this.#isPage ? { ...call, isPage: true } : call;
   }

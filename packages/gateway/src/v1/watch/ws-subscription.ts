@@ -2,7 +2,7 @@
 
 import type { ClientId, Limiter } from '@muster/admission';
 import type { GapReason, KvError, ServerFrame, StreamFrame, SubFrame } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import { toProblem } from '../../http/problem-details.ts';
 import { textFrame } from '../../outbox/framing.ts';
 import type { Outbox } from '../../outbox/outbox.ts';
@@ -22,7 +22,7 @@ export type SessionHooks = {
   readonly snapshotPages: Limiter;
   readonly clientId: ClientId;
   /** Returns call options with the client's latest token. */
-  call(): CallOptions;
+  call(): EtcdCallOptions;
   send(frame: ServerFrame): void;
   /** Sends a ping behind all frames so far. The result says whether the client has answered it. */
   confirm(): () => boolean;

@@ -10,7 +10,7 @@ import { readHead } from '../process/private-names.ts';
 type Ending = 'complete' | 'left' | 'cut';
 
 /** The state of an answer at one moment. It refers to nothing that is large. */
-export type Progress = {
+export type AnswerProgress = {
   /** It is `undefined` until the server has begun its response. */
   readonly status: CallStatus | undefined;
   /** It is empty if the response has none. */
@@ -20,10 +20,10 @@ export type Progress = {
   readonly ending: Ending | undefined;
 };
 
-export type Answer = {
+export type ServedAnswer = {
   /** Whether the answer has ended already. Otherwise `listener` is called when it does. */
   hasEnded(listener: () => void): boolean;
-  read(): Progress;
+  read(): AnswerProgress;
 };
 
 /** With these errors, Node ends the connection of a client that has gone, is too slow, or breaks the protocol. */
@@ -38,7 +38,7 @@ const LEAVING_CODES: readonly unknown[] = [0, 8];
 const isClientError = (error: NodeJS.ErrnoException | null): boolean => CLIENT_ERRORS.test(error?.code ?? '');
 const hasPeerLeft = (socket: Socket): boolean => socket.readableEnded || isClientError(socket.errored);
 
-export class Http1Answer implements Answer {
+export class Http1Answer implements ServedAnswer {
   readonly #socket: Socket;
   readonly #response: ServerResponse;
   readonly #bytesBefore: number;
@@ -55,7 +55,7 @@ export class Http1Answer implements Answer {
     return false;
   }
 
-  read(): Progress {
+  read(): AnswerProgress {
     return readResponse(this.#response, this.#socket, this.#socket.bytesWritten - this.#bytesBefore);
   }
 }
@@ -64,7 +64,7 @@ export class Http1Answer implements Answer {
 export const wasSent = (response: ServerResponse): boolean => response.socket === null;
 
 /** `bytes` is how much the response has written, with its head. */
-export function readResponse(response: ServerResponse, socket: Socket, bytes: number): Progress {
+export function readResponse(response: ServerResponse, socket: Socket, bytes: number): AnswerProgress {
   const head = readHead(response);
   const framingBytes = head.length + (response.chunkedEncoding ? LAST_CHUNK.length : 0);
   // A response to a pipelined request may still wait for the socket, and is then taken to have a body.
@@ -82,7 +82,7 @@ function findEnding(response: ServerResponse, socket: Socket, bytes: number): En
 }
 
 /** It parses the head only when it is asked. */
-class Http1Progress implements Progress {
+class Http1Progress implements AnswerProgress {
   readonly hasData: boolean;
   readonly ending: Ending | undefined;
   readonly #head: string;
@@ -105,7 +105,7 @@ class Http1Progress implements Progress {
 }
 
 /** The application writes its answer to an upgrade on the socket itself. That answer is complete with its status. */
-export class UpgradeAnswer implements Answer {
+export class UpgradeAnswer implements ServedAnswer {
   readonly #socket: Socket;
   #status: CallStatus | undefined;
   #listener: (() => void) | undefined;
@@ -125,7 +125,7 @@ export class UpgradeAnswer implements Answer {
     return false;
   }
 
-  read(): Progress {
+  read(): AnswerProgress {
     const status = this.#status;
     return { status, contentType: '', hasData: status !== undefined, ending: this.#findEnding() };
   }
@@ -138,7 +138,7 @@ export class UpgradeAnswer implements Answer {
 }
 
 /** Node's compatibility API answers on the same stream as the `stream` event does. */
-export class Http2Answer implements Answer {
+export class Http2Answer implements ServedAnswer {
   readonly #stream: ServerHttp2Stream;
   #hasData = false;
   /** A reset by the client aborts a stream before Node destroys it. The server's own `destroy` does so afterwards. */
@@ -156,12 +156,16 @@ export class Http2Answer implements Answer {
     return false;
   }
 
-  read(): Progress {
+  read(): AnswerProgress {
     return readStream(this.#stream, this.#hasData, this.#isDestroyedHere);
   }
 }
 
-export function readStream(stream: ServerHttp2Stream, hasData: boolean, isDestroyedHere: boolean): Progress {
+export function readStream(
+  stream: ServerHttp2Stream,
+  hasData: boolean,
+  isDestroyedHere: boolean,
+): AnswerProgress {
   const { sentHeaders, sentTrailers } = stream;
   const contentType = String(findHeader(sentHeaders, 'content-type') ?? '');
   const code = findHeader(sentTrailers, 'grpc-status') ?? findHeader(sentHeaders, 'grpc-status');

@@ -5,7 +5,7 @@ import http2 from 'node:http2';
 import { type AddressInfo, connect, type Server, Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { AnswerRow } from '../traffic/answer-reports.ts';
+import type { AnswerRow } from '@muster/contract';
 import { CountedServer } from './counted-server.ts';
 import { InstanceCounter } from './instance-counter.ts';
 

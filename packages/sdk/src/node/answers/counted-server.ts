@@ -4,8 +4,8 @@ import type { ServerHttp2Stream } from 'node:http2';
 import type { Server, Socket } from 'node:net';
 import { classifyStatus } from '@muster/contract';
 import { Http1Answer, Http2Answer, readResponse, readStream, UpgradeAnswer, wasSent } from './answer.ts';
-import { Exchange, type RequestHead, type Result, toResult } from './exchange.ts';
-import { Sampler } from './sampler.ts';
+import { type ExchangeResult, ServedExchange, type ServedRequestHead, toResult } from './exchange.ts';
+import { RequestSampler } from './sampler.ts';
 import { type CountedInstance, ServerInstances } from './server-instances.ts';
 
 /** Between two system calls, the processor has forgotten the code that counts. It runs several times faster for this many requests in a row. */
@@ -16,15 +16,15 @@ type StreamHeaders = IncomingHttpHeaders & { readonly ':method': string; readonl
 export class CountedServer {
   readonly #instances = new ServerInstances();
   /** The requests in flight, and those that have ended since the last batch. */
-  #exchanges: Exchange[] = [];
+  #exchanges: ServedExchange[] = [];
   /** The next batch is counted when there are this many exchanges, or when a report is due. */
   #batchAt = BATCH;
-  readonly #sampler = new Sampler();
+  readonly #sampler = new RequestSampler();
   /** The latest responses that are only skimmed. Most have ended by their batch, and so need no listener. */
   #unread: ServerResponse[] = [];
   /** The successes that were skimmed since the last exchange began. */
   #skimmed = 0;
-  #lastSuccess: { readonly request: RequestHead; readonly result: Result } | undefined;
+  #lastSuccess: { readonly request: ServedRequestHead; readonly result: ExchangeResult } | undefined;
   /** The skimmed responses that outlast their batch share this listener. */
   readonly #skimResponse: (this: ServerResponse) => void;
 
@@ -59,7 +59,7 @@ export class CountedServer {
   }
 
   /** Returns the exchange that an event begins, unless that is no request or is only skimmed. HTTP/2 emits `request` in addition to `stream`. */
-  #open(event: string | symbol, first: unknown, second: unknown): Exchange | undefined {
+  #open(event: string | symbol, first: unknown, second: unknown): ServedExchange | undefined {
     if (event === 'stream') return this.#openStream(first as ServerHttp2Stream, second as StreamHeaders);
     if (event !== 'request' && event !== 'upgrade') return undefined;
 
@@ -70,12 +70,12 @@ export class CountedServer {
 
     const answer =
       event === 'request' ? new Http1Answer(request, response) : new UpgradeAnswer(second as Socket);
-    return new Exchange(request.method ?? '', request.url ?? '', request.headers, answer);
+    return new ServedExchange(request.method ?? '', request.url ?? '', request.headers, answer);
   }
 
-  #openStream(stream: ServerHttp2Stream, headers: StreamHeaders): Exchange | undefined {
+  #openStream(stream: ServerHttp2Stream, headers: StreamHeaders): ServedExchange | undefined {
     const { ':method': method, ':path': path = '' } = headers;
-    if (this.#sampler.follows()) return new Exchange(method, path, headers, new Http2Answer(stream));
+    if (this.#sampler.follows()) return new ServedExchange(method, path, headers, new Http2Answer(stream));
 
     stream.on('close', () => {
       const progress = readStream(stream, true, false);
@@ -114,7 +114,7 @@ export class CountedServer {
     if (this.#skimmed++ === 0 && this.#exchanges.length === 0) this.#instances.markDue();
   }
 
-  #follow(exchange: Exchange): void {
+  #follow(exchange: ServedExchange): void {
     exchange.skimmed = this.#skimmed;
     this.#skimmed = 0;
     exchange.follow();
@@ -128,7 +128,7 @@ export class CountedServer {
   #countBatch(): void {
     this.#readSkimmed();
     const nowMs = performance.now();
-    const open: Exchange[] = [];
+    const open: ServedExchange[] = [];
     let copies = 0;
     for (const exchange of this.#exchanges) {
       copies += exchange.skimmed;

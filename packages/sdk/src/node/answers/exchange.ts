@@ -2,19 +2,19 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { BODY_MAX_MS, type BodyKind, isStreamType, LONG_MS } from '@muster/calls';
 import { type CallStatus, classifyStatus } from '@muster/contract';
-import type { Answer, Progress } from './answer.ts';
+import type { AnswerProgress, ServedAnswer } from './answer.ts';
 
 /** What is counted of an exchange. Only `pending` is followed by another result. */
-export type Result = {
+export type ExchangeResult = {
   readonly status: CallStatus;
   readonly latencyMs?: number | undefined;
   readonly body?: BodyKind | undefined;
 };
 
 /** What tells a request's operation, and whose business it is. */
-export type RequestHead = Pick<Exchange, 'method' | 'path' | 'headers'>;
+export type ServedRequestHead = Pick<ServedExchange, 'method' | 'path' | 'headers'>;
 
-export class Exchange {
+export class ServedExchange {
   readonly method: string;
   /** It is kept from the start, because routers change a request's `url`. */
   readonly path: string;
@@ -23,12 +23,12 @@ export class Exchange {
   skimmed = 0;
   readonly #sinceMs = performance.now();
   /** It is dropped at its end, so that the request's and the response's bodies are not kept. */
-  #answer: Answer | undefined;
-  #final: Progress | undefined;
+  #answer: ServedAnswer | undefined;
+  #final: AnswerProgress | undefined;
   #endMs = 0;
   #isPending = false;
 
-  constructor(method: string, path: string, headers: IncomingHttpHeaders, answer: Answer) {
+  constructor(method: string, path: string, headers: IncomingHttpHeaders, answer: ServedAnswer) {
     this.method = method;
     this.path = path;
     this.headers = headers;
@@ -41,12 +41,12 @@ export class Exchange {
   }
 
   /** Returns what there is to count now. A stream counts without waiting for its end, and a request that hangs is `pending` once. */
-  takeResult(nowMs: number): Result | undefined {
+  takeResult(nowMs: number): ExchangeResult | undefined {
     if (this.#final) return toResult(this.#final, this.#endMs - this.#sinceMs);
     const waitedMs = nowMs - this.#sinceMs;
     if (waitedMs < LONG_MS) return undefined;
 
-    const progress = (this.#answer as Answer).read();
+    const progress = (this.#answer as ServedAnswer).read();
     const { status, contentType, hasData, ending } = progress;
     // A slow reader delays the end, and Node never closes a pipelined response that has not had the socket.
     if (ending) return toResult(progress, waitedMs);
@@ -64,7 +64,7 @@ export class Exchange {
   }
 }
 
-export function toResult(progress: Progress, latencyMs?: number): Result {
+export function toResult(progress: AnswerProgress, latencyMs?: number): ExchangeResult {
   const { status, ending, hasData } = progress;
   if (ending === 'left') return { status: findStatusAfterLeaving(progress) };
   if (ending !== 'complete' || status === undefined) return { status: 'reset' };
@@ -77,7 +77,7 @@ export function toResult(progress: Progress, latencyMs?: number): Result {
 }
 
 /** A client leaves a stream when it has got enough, and an error as soon as it has the status. */
-function findStatusAfterLeaving({ status, contentType }: Progress): CallStatus {
+function findStatusAfterLeaving({ status, contentType }: AnswerProgress): CallStatus {
   if (status === undefined) return 'cancelled';
   return isStreamType(contentType) || classifyStatus(status) !== 'success' ? status : 'cancelled';
 }

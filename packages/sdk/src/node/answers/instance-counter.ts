@@ -1,7 +1,7 @@
 /** Holds the counts of one registered instance until they are reported. */
 import { TrafficMeter } from '@muster/calls';
-import type { AnswerRow, AnswerSource, OwnTrial } from '../traffic/answer-reports.ts';
-import type { Result } from './exchange.ts';
+import type { AnswerRow, AnswerSource, OwnTrial } from '@muster/contract';
+import type { ExchangeResult } from './exchange.ts';
 
 export class InstanceCounter implements AnswerSource {
   /** Counts the requests that the server has not passed on yet. The server sets this. */
@@ -20,7 +20,12 @@ export class InstanceCounter implements AnswerSource {
   }
 
   /** `overlaps` says that the request's caller, or another instance of the same server, reports it too. */
-  count(operation: string, { status, latencyMs, body }: Result, overlaps: boolean, times: number): void {
+  count(
+    operation: string,
+    { status, latencyMs, body }: ExchangeResult,
+    overlaps: boolean,
+    times: number,
+  ): void {
     const meter = overlaps ? this.#overlapping : this.#alone;
     meter.recordAnswer(operation, this.#isOnTrial, status, latencyMs, body, times);
   }

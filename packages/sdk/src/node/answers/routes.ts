@@ -2,7 +2,7 @@
 import { isCheck, Operations } from '@muster/calls';
 
 /** An operation of a server. */
-export type Route = {
+type ServerRoute = {
   readonly name: string;
   /** It is false for a health check or a scrape. */
   readonly isBusiness: boolean;
@@ -16,11 +16,11 @@ const FNV_PRIME = 0x01000193;
 export class Routes {
   readonly #operations = new Operations();
   /** `Operations` bounds the number of routes. */
-  readonly #byName = new Map<string, Route>();
+  readonly #byName = new Map<string, ServerRoute>();
   /** The routes of each method, by the shape of their template. */
-  readonly #byShape = new Map<string, Map<number, Route>>();
+  readonly #byShape = new Map<string, Map<number, ServerRoute>>();
 
-  find(method: string, path: string, isGrpc: boolean): Route {
+  find(method: string, path: string, isGrpc: boolean): ServerRoute {
     const known = isGrpc ? undefined : this.#byShape.get(method)?.get(hashShape(path));
     if (known) return known;
 
@@ -28,12 +28,12 @@ export class Routes {
     return this.#byName.get(name) ?? this.#add(method, name);
   }
 
-  #add(method: string, name: string): Route {
+  #add(method: string, name: string): ServerRoute {
     const route = { name, isBusiness: !isCheck(name) };
     this.#byName.set(name, route);
     if (!name.startsWith(`${method} /`)) return route;
 
-    const shapes = this.#byShape.get(method) ?? new Map<number, Route>();
+    const shapes = this.#byShape.get(method) ?? new Map<number, ServerRoute>();
     this.#byShape.set(method, shapes.set(hashShape(name.slice(method.length + 1)), route));
     return route;
   }

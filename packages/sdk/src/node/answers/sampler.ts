@@ -8,7 +8,7 @@ const FOLLOWED_PER_SECOND = 300;
 /** On average one in this many further requests is followed. The gaps vary, because a client may call several paths in turn. */
 const SAMPLE_GAP = 64;
 
-export class Sampler {
+export class RequestSampler {
   #secondBeganMs = 0;
   /** How many more requests are followed in this second. */
   #roomLeft = FOLLOWED_PER_SECOND;

@@ -2,7 +2,7 @@
 import { MISDIRECTED, SERVICE_HEADER } from '@muster/calls';
 import { isGrpcType } from './answer.ts';
 import { isFromChecker } from './business.ts';
-import type { RequestHead, Result } from './exchange.ts';
+import type { ExchangeResult, ServedRequestHead } from './exchange.ts';
 import type { InstanceCounter } from './instance-counter.ts';
 import { Routes } from './routes.ts';
 
@@ -47,7 +47,7 @@ export class ServerInstances {
   }
 
   /** Counts a result so many times, and returns true, if the request is business. */
-  count(request: RequestHead, result: Result, times: number): boolean {
+  count(request: ServedRequestHead, result: ExchangeResult, times: number): boolean {
     const operation = result.status === REFUSED ? undefined : this.#findBusiness(request);
     if (operation === undefined) return false;
 
@@ -70,7 +70,7 @@ export class ServerInstances {
   }
 
   /** Returns the name of a request's operation, unless the request only checks the server. */
-  #findBusiness({ method, path, headers }: RequestHead): string | undefined {
+  #findBusiness({ method, path, headers }: ServedRequestHead): string | undefined {
     if (isFromChecker(method, headers['user-agent'])) return undefined;
     if (method === 'GET' && this.#checkPaths.includes(path)) return undefined;
 
@@ -80,7 +80,7 @@ export class ServerInstances {
   }
 
   /** A header that names another service was meant for a proxy in front of this server, which has passed it on. */
-  #findNamed({ headers }: RequestHead): CountedInstance | undefined {
+  #findNamed({ headers }: ServedRequestHead): CountedInstance | undefined {
     const header = headers[SERVICE_HEADER];
     if (typeof header !== 'string') return undefined;
     return this.#counting.find(({ prefix }) => header.startsWith(prefix));

@@ -19,7 +19,7 @@ import { isSameStore } from '../discovery/cached-view.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import { adviseRepair } from './advice.ts';
 import { listIgnoredPaths } from './ignored-paths.ts';
-import { checkForReader, type Refusal } from './refusals.ts';
+import { checkForReader, type ValueRefusal } from './refusals.ts';
 import { describeNewRounding } from './rounded-numbers.ts';
 import type { SavedConfig, SavedValue } from './saved-config.ts';
 import { TriedConfig } from './tried-config.ts';
@@ -41,7 +41,7 @@ type ReaderOptions<T> = {
 
 type Answer = Pick<AnswerFrame, 'state' | 'reason' | 'fields' | 'ignored'>;
 
-type Verdict<T> = { readonly value: T; readonly ignored: readonly string[] } | Refusal;
+type Verdict<T> = { readonly value: T; readonly ignored: readonly string[] } | ValueRefusal;
 
 const LOST = 'it is missing since the registry was wiped or restored: write it again';
 const LAPSED = 'the registry no longer watches the value on trial, so the promoted one is used';
@@ -56,7 +56,7 @@ const fits = (fields: Answer['fields']): fields is readonly string[] =>
  * Follows configurations for a program, and answers for it. It handles one step at a time. The protocol is by state, so of the
  * steps that come meanwhile only the last one waits, together with the take before it if it is an offer.
  */
-export class ConfigReader<T> {
+export class ProgramReader<T> {
   readonly #started = Promise.withResolvers<LiveConfig<T>>();
   /** Resolves when a value is in use. After a rejection the reader is closed. */
   readonly started = this.#started.promise;

@@ -14,7 +14,7 @@ import type { UncountedServer } from '../answers/uncounted-server.ts';
 import type { CacheFile } from '../discovery/cache-file.ts';
 import { beforeEnd, SIGNALS } from '../process/shutdown-hooks.ts';
 import { findUncountedServer } from '../registration/own-answers.ts';
-import { ConfigReader } from './reader.ts';
+import { ProgramReader } from './reader.ts';
 import { SavedConfig } from './saved-config.ts';
 
 type Options = {
@@ -25,7 +25,7 @@ type Options = {
   readonly cache: CacheFile | undefined;
 };
 
-type Reader = Pick<ConfigReader<unknown>, 'renew' | 'close'>;
+type Reader = Pick<ProgramReader<unknown>, 'renew' | 'close'>;
 
 type Instance = { readonly service: string; readonly id: string };
 
@@ -74,7 +74,7 @@ export class ConfigReaders {
     const onClosed = () => this.#remove(key);
     const isUncounted = () => [...this.#uncounted.values()].some((server) => server.isBusy);
     const options = { client, connection, logger, schema, select, isUncounted, cache, saved, onClosed };
-    const reader = new ConfigReader(options);
+    const reader = new ProgramReader(options);
     this.#add(key, reader);
     for (const server of this.#uncounted.values()) server.watch();
     return slowCalls?.track(`config(${names})`, reader.started) ?? reader.started;

@@ -5,7 +5,7 @@
 import { checkValue, hasOwnText, type Issue } from '../../config/check-value.ts';
 import type { StandardSchema } from '../../kv/codec.ts';
 
-export type Refusal = {
+export type ValueRefusal = {
   /** It quotes no value. */
   readonly reason: string;
   /** The names that the reason has from the value. The registry hides the reason if only a secret has one of them. */
@@ -28,7 +28,7 @@ const MESSAGE_CHARS_MAX = 200;
 export async function checkForReader<T>(
   written: unknown,
   schema: StandardSchema<T> | undefined,
-): Promise<{ readonly value: T } | Refusal> {
+): Promise<{ readonly value: T } | ValueRefusal> {
   let fields: string[] = [];
   const validate = async (value: unknown) => {
     // A schema may change its input.

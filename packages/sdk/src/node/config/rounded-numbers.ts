@@ -1,7 +1,7 @@
 /** Finds the numbers of an offered configuration that would reach the program with other digits. */
 import { extendPath, JsonText, parseExactJson } from '@muster/contract';
 import { findRoundedNumbers } from '@muster/contract/client';
-import type { Refusal } from './refusals.ts';
+import type { ValueRefusal } from './refusals.ts';
 
 type WrittenNumber = { readonly path: readonly (string | number)[]; readonly digits: string };
 
@@ -11,7 +11,11 @@ const PROBLEM = 'JavaScript would round this number, so write it as a string';
  * Returns the reason to refuse the text `offered`, of which the schema has made `output`. The reason quotes no value.
  * A number that the text `inUse` has too is no reason, because it would hold up every later change.
  */
-export function describeNewRounding(offered: string, inUse: string, output: unknown): Refusal | undefined {
+export function describeNewRounding(
+  offered: string,
+  inUse: string,
+  output: unknown,
+): ValueRefusal | undefined {
   const added = new Set(findRoundedNumbers(offered));
   for (const digits of findRoundedNumbers(inUse)) added.delete(digits);
   if (added.size === 0) return undefined;

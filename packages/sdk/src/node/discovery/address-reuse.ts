@@ -1,7 +1,7 @@
 import type { Timer } from '@muster/base';
 import { type InstancesAtUrls, socketAddress } from '@muster/contract';
 import type { Off } from '@muster/contract/client';
-import { type Instance, isSuccessor, PROBE_INTERVAL_MS, type RetainingSource } from '@muster/services';
+import { isSuccessor, type KnownInstance, PROBE_INTERVAL_MS, type RetainingSource } from '@muster/services';
 import { ADDRESS_REUSE_CHECK, CALL_TIMEOUT_MS, RENEW_AFTER } from '../../core/limits.ts';
 import { getJson, type RestClient } from '../../transport/rest-client.ts';
 import { nodeClock } from '../process/node-clock.ts';
@@ -23,7 +23,7 @@ export function watchAddressReuse(source: RetainingSource, restClient: RestClien
     const suspects = getSuspects();
     const urls = new Set(suspects.map(({ url }) => url));
     asked = new Map([...asked].filter(([url]) => urls.has(url)));
-    const isDue = ({ url = '' }: Instance) => {
+    const isDue = ({ url = '' }: KnownInstance) => {
       const last = asked.get(url);
       return !last || last.sharedSinceMs !== undefined || atMs - last.atMs >= PROBE_INTERVAL_MS;
     };
@@ -59,15 +59,15 @@ export function watchAddressReuse(source: RetainingSource, restClient: RestClien
 }
 
 /** Another name of the suspect's own server was registered at about the same time, and expires soon after it. */
-function hasOutlived(other: Instance, { ttl = 0 }: Instance, outlivedMs: number): boolean {
+function hasOutlived(other: KnownInstance, { ttl = 0 }: KnownInstance, outlivedMs: number): boolean {
   const longerSeconds = Math.max(0, (other.ttl ?? 0) - ttl);
   return outlivedMs > (longerSeconds + ttl * RENEW_AFTER) * 1000;
 }
 
 async function listRegisteredAt(
-  suspects: readonly Instance[],
+  suspects: readonly KnownInstance[],
   restClient: RestClient,
-): Promise<readonly Instance[]> {
+): Promise<readonly KnownInstance[]> {
   const query = suspects.map(({ url = '' }) => `url=${encodeURIComponent(`tcp://${socketAddress(url)}`)}`);
   try {
     const path = `/v1/instances?${query.join('&')}`;

@@ -4,7 +4,7 @@ import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { sleep } from '@muster/base';
 import { DEFAULT_NAMESPACE, matchesPattern, type Routing } from '@muster/contract';
-import { INSTANCE_FILTERS, type Instance, parseRules } from '@muster/services';
+import { INSTANCE_FILTERS, type KnownInstance, parseRules } from '@muster/services';
 import type { ConfigValue } from '../../config/config-feed.ts';
 import { MusterError } from '../../core/errors.ts';
 import type { Logger } from '../../core/events.ts';
@@ -13,7 +13,7 @@ import type { InstanceFilter } from '../../services/service-view.ts';
 import { nodeClock } from '../process/node-clock.ts';
 
 /** When and from which store something was saved. `savedAt` is in milliseconds since 1970. */
-export type Origin = {
+export type CacheOrigin = {
   readonly savedAt: number;
   /** The members that the client was configured with. */
   readonly endpoints: readonly string[];
@@ -21,16 +21,16 @@ export type Origin = {
   readonly revision: number;
 };
 
-export type SavedInstance = Instance & { readonly leaseEndsAt?: number };
+export type SavedInstance = KnownInstance & { readonly leaseEndsAt?: number };
 
 /** What a view held. */
-export type Saved = Origin & {
+export type Saved = CacheOrigin & {
   /** A suspect that a wipe has removed has the time at which its lease ends, in milliseconds since 1970. */
   readonly instances: readonly SavedInstance[];
   readonly routing?: readonly Routing[];
 };
 /** The last valid text of a configuration, or `null` if it did not exist. Entries of earlier releases have only the text. */
-type SavedConfig = Origin &
+type SavedConfig = CacheOrigin &
   Partial<Pick<ConfigValue, 'tag' | 'cluster' | 'version' | 'layers' | 'secret'>> & {
     readonly text: string | null;
   };
@@ -229,7 +229,16 @@ const isRouting = ({ routes, affinity, lanes, revoked }: Routing): boolean =>
   lanes.every(isInstance) &&
   (!revoked || areAll('string', ...revoked.logins, ...revoked.instances));
 
-function isInstance({ service, id, status, health, url = '', weight, tags, metadata }: Instance): boolean {
+function isInstance({
+  service,
+  id,
+  status,
+  health,
+  url = '',
+  weight,
+  tags,
+  metadata,
+}: KnownInstance): boolean {
   const hasLists = Array.isArray(tags) && metadata instanceof Object;
   return areAll('string', service, id, status, health, url) && areAll('number', weight) && hasLists;
 }

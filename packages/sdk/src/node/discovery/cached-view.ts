@@ -7,11 +7,11 @@ import { listToCall } from '../../services/list-to-call.ts';
 import type { Diff, DiscoverOptions, Instance, Stale } from '../../services/service-view.ts';
 import type { Endpoints } from '../../transport/endpoints.ts';
 import { nodeClock } from '../process/node-clock.ts';
-import type { CacheFile, Origin, Saved, SavedInstance } from './cache-file.ts';
-import type { View, WithdrawalTest } from './permitted-view.ts';
+import type { CacheFile, CacheOrigin, Saved, SavedInstance } from './cache-file.ts';
+import type { InnerView, WithdrawalTest } from './permitted-view.ts';
 
-type Position = Pick<View, 'epoch' | 'revision'>;
-export type Discover = (name: string, options: DiscoverOptions) => Promise<View>;
+type Position = Pick<InnerView, 'epoch' | 'revision'>;
+export type Discover = (name: string, options: DiscoverOptions) => Promise<InnerView>;
 
 /** Returns a `discover` that starts from the file if the registry does not list the instances soon. */
 export function withCache(
@@ -42,12 +42,13 @@ export function withCache(
     const cached = sleep(nodeClock, waiting > 0 ? 0 : CACHE_FALLBACK_MS, settled.signal).then(() =>
       settled.signal.aborted ? undefined : cache.load(name, filter),
     );
-    const first = await Promise.race([live, cached.then<Saved | View>((saved) => saved ?? live)]).finally(
-      () => {
-        settled.abort(0);
-        off();
-      },
-    );
+    const first = await Promise.race([
+      live,
+      cached.then<Saved | InnerView>((saved) => saved ?? live),
+    ]).finally(() => {
+      settled.abort(0);
+      off();
+    });
     if (!('savedAt' in first)) return first;
     const shown = toViewState(first, filter, cache.path);
     view = new CachedView(first, shown, isSameCluster(endpoints, first), closed);
@@ -66,7 +67,7 @@ export const isSameStore = (view: Position, { epoch, revision }: Position): bool
   view.epoch === epoch && view.revision >= revision;
 
 /** Returns whether the view's present change comes from another store than the one that it showed before it became stale. */
-export function watchStore(view: Pick<View, 'epoch' | 'revision' | 'stale' | 'on'>): () => boolean {
+export function watchStore(view: Pick<InnerView, 'epoch' | 'revision' | 'stale' | 'on'>): () => boolean {
   const getPosition = () => ({ epoch: view.epoch, revision: view.revision });
   let before = view.stale && getPosition();
   view.on('stale', (stale) => {
@@ -76,17 +77,17 @@ export function watchStore(view: Pick<View, 'epoch' | 'revision' | 'stale' | 'on
 }
 
 /** A wiped store and another cluster, such as that of staging, differ only in their addresses. */
-export const isSameCluster = ({ urls }: Endpoints, { endpoints }: Origin): boolean =>
+export const isSameCluster = ({ urls }: Endpoints, { endpoints }: CacheOrigin): boolean =>
   urls.some((url) => endpoints.includes(url));
 
 /** Returns the saved instances that the view lacks. */
-function findMissing(view: View, saved: Saved): readonly SavedInstance[] {
+function findMissing(view: InnerView, saved: Saved): readonly SavedInstance[] {
   const shown = new Set(view.all.map(instanceIdentity));
   return saved.instances.filter((instance) => !shown.has(instanceIdentity(instance)));
 }
 
 /** Retains the saved instances that the registry has not removed, because it does not know them or because they had expired before. */
-export function retainSaved(source: RetainingSource, view: View, saved: Saved, nowMs: number): void {
+export function retainSaved(source: RetainingSource, view: InnerView, saved: Saved, nowMs: number): void {
   for (const { leaseEndsAt = 0, ...instance } of findMissing(view, saved)) {
     if (instance.suspect) source.retain(instance, leaseEndsAt - nowMs || 0);
     else if (!isSameStore(view, saved)) source.retain(instance, saved.savedAt + getLeaseMs(instance) - nowMs);
@@ -103,7 +104,7 @@ export function listToSave(source: RetainingSource, nowMs: number): SavedInstanc
   });
 }
 
-type ViewState = Omit<View, 'on' | 'close' | 'routingChanged'>;
+type ViewState = Omit<InnerView, 'on' | 'close' | 'routingChanged'>;
 
 function toViewState(saved: Saved, filter: DiscoverOptions, path: string): ViewState {
   // The saved suspects must confirm again, so they are not listed as if they were registered.
@@ -115,13 +116,13 @@ function toViewState(saved: Saved, filter: DiscoverOptions, path: string): ViewS
 }
 
 /** Shows saved instances as a stale view until the live view has loaded, and is that view from then on. */
-class CachedView implements View {
+class CachedView implements InnerView {
   readonly routingChanged = new Listeners<void>();
   readonly #closed: AbortController;
   readonly #changes = new Listeners<Diff>();
   readonly #staleness = new Listeners<Stale>();
   #shown: ViewState;
-  #live: View | undefined;
+  #live: InnerView | undefined;
   #saved: Saved;
   readonly #isOwnCluster: boolean;
 
@@ -144,7 +145,7 @@ class CachedView implements View {
     return this.#shown.stale;
   }
 
-  get error(): View['error'] {
+  get error(): InnerView['error'] {
     return this.#shown.error;
   }
 
@@ -152,11 +153,11 @@ class CachedView implements View {
     return this.#shown.revision;
   }
 
-  get routing(): View['routing'] {
+  get routing(): InnerView['routing'] {
     return this.#shown.routing;
   }
 
-  get refusal(): View['refusal'] {
+  get refusal(): InnerView['refusal'] {
     return this.#shown.refusal;
   }
 
@@ -183,7 +184,7 @@ class CachedView implements View {
   }
 
   /** Resolves when the live view has taken over, or either was closed. A refusal may be mended, so it is retried. */
-  async follow(first: Promise<View>, open: () => Promise<View>, logger: Logger): Promise<void> {
+  async follow(first: Promise<InnerView>, open: () => Promise<InnerView>, logger: Logger): Promise<void> {
     const { signal } = this.#closed;
     for (let opening = first; ; opening = open()) {
       try {
@@ -199,7 +200,7 @@ class CachedView implements View {
     }
   }
 
-  #switchTo(live: View): void {
+  #switchTo(live: InnerView): void {
     const saved = this.#saved;
     const before = new Map(this.all.map((instance) => [instanceIdentity(instance), instance]));
     const added = live.all.filter((instance) => !before.has(instanceIdentity(instance)));

@@ -1,5 +1,5 @@
 import { Limiter } from '@muster/admission';
-import type { Call, ServicePool } from '@muster/calls';
+import type { ServiceCall, ServicePool } from '@muster/calls';
 import { splitClusterName } from '@muster/services';
 import { closedError, MusterError } from '../../core/errors.ts';
 import { CACHE_FALLBACK_MS, NAMES_ALONE_MAX, TRACKED_SERVICES_MAX } from '../../core/limits.ts';
@@ -36,7 +36,7 @@ export class CalledServices {
   }
 
   /** Starts a call as soon as the instances of the service are known. */
-  start(name: string, call: Call): void {
+  start(name: string, call: ServiceCall): void {
     // A caller that may no longer see all services may still see this one.
     const known = this.#services.get(name)?.pool;
     if (known?.refusal && this.#sharing.has(known)) this.forget(name);

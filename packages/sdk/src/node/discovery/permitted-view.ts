@@ -5,7 +5,7 @@ import type { Diff, Instance, InternalView, Stale } from '../../services/service
 import type { Connection } from '../../transport/connection.ts';
 
 /** The application never gets such a view itself, but one that passes on to it. */
-export type View = Omit<InternalView, typeof Symbol.asyncDispose> & {
+export type InnerView = Omit<InternalView, typeof Symbol.asyncDispose> & {
   /** Why this caller may no longer look the service up. The view is empty meanwhile. `routingChanged` fires at each change. */
   readonly refusal?: MusterError | undefined;
 };
@@ -26,13 +26,13 @@ export function createWithdrawalTest(connection: Connection): WithdrawalTest {
 }
 
 /** Shows a live view, but shows nothing from the withdrawal of its permission until that view is current again. */
-export class PermittedView implements View {
-  readonly routingChanged: View['routingChanged'];
+export class PermittedView implements InnerView {
+  readonly routingChanged: InnerView['routingChanged'];
   refusal: MusterError | undefined;
-  readonly #live: View;
+  readonly #live: InnerView;
   readonly #changes = new Listeners<Diff>();
 
-  constructor(live: View, isWithdrawn: WithdrawalTest) {
+  constructor(live: InnerView, isWithdrawn: WithdrawalTest) {
     this.#live = live;
     this.routingChanged = live.routingChanged;
     live.on('change', (diff) => {
@@ -52,7 +52,7 @@ export class PermittedView implements View {
     return this.refusal ? [] : this.#live.all;
   }
 
-  get routing(): View['routing'] {
+  get routing(): InnerView['routing'] {
     return this.refusal ? new Map() : this.#live.routing;
   }
 
@@ -60,7 +60,7 @@ export class PermittedView implements View {
     return this.#live.stale;
   }
 
-  get error(): View['error'] {
+  get error(): InnerView['error'] {
     return this.#live.error;
   }
 

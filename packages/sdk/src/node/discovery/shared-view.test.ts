@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { putJson, serveV1 } from '../../../../gateway/test/v1-harness.ts';
 import { NAMES_ALONE_MAX } from '../../core/limits.ts';
 import { RestClient } from '../../transport/rest-client.ts';
-import { Subscription } from '../../watch/subscription.ts';
+import { WatchSubscription } from '../../watch/subscription.ts';
 import { connect } from '../index.ts';
 
 test('the first call to a service finds it although the view of all services lags', async (t) => {
@@ -16,8 +16,8 @@ test('the first call to a service finds it although the view of all services lag
   }
   // The view hears nothing until the client has had a response from the registry.
   const held: (() => void)[] = [];
-  const { receive } = Subscription.prototype;
-  const lag = t.mock.method(Subscription.prototype, 'receive', function (this: unknown, frame: never) {
+  const { receive } = WatchSubscription.prototype;
+  const lag = t.mock.method(WatchSubscription.prototype, 'receive', function (this: unknown, frame: never) {
     held.push(() => receive.call(this, frame));
     return 'ok';
   });

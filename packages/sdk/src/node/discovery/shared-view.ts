@@ -4,7 +4,7 @@ import { ListSource } from '@muster/services';
 import { NAME_CHECK_MS } from '../../core/limits.ts';
 import { getJson, type RestClient } from '../../transport/rest-client.ts';
 import { nodeClock } from '../process/node-clock.ts';
-import type { View } from './permitted-view.ts';
+import type { InnerView } from './permitted-view.ts';
 
 /**
  * Splits the view of all services into one view per service, for clients that call more services than they can
@@ -13,7 +13,7 @@ import type { View } from './permitted-view.ts';
 export class SharedView {
   readonly #services = new Map<string, ListSource>();
   readonly view: Pick<
-    View,
+    InnerView,
     'all' | 'on' | 'stale' | 'epoch' | 'revision' | 'routing' | 'refusal' | 'routingChanged'
   >;
 

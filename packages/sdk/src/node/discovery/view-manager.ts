@@ -12,11 +12,11 @@ import { confirm, createTcpProbe, ServerConfirmation } from '@muster/probes';
 import {
   checkValues,
   INSTANCE_FILTERS,
-  type Instance,
+  type InstanceSource,
   instanceMatcher,
+  type KnownInstance,
   PATTERN_FIELDS,
   RetainingSource,
-  type Source,
   servicesPrefix,
 } from '@muster/services';
 import type { Logger } from '../../core/events.ts';
@@ -40,7 +40,7 @@ import {
   withCache,
 } from './cached-view.ts';
 import { MemberCheck } from './member-check.ts';
-import { createWithdrawalTest, PermittedView, type View } from './permitted-view.ts';
+import { createWithdrawalTest, type InnerView, PermittedView } from './permitted-view.ts';
 import { SharedView } from './shared-view.ts';
 
 export type ViewManagerOptions = Pick<ServicePoolOptions, 'zone' | 'namespace' | 'getTls' | 'getOwnTls'> & {
@@ -141,10 +141,10 @@ export class ViewManager {
 
   #createPool(
     name: string,
-    source: Source,
+    source: InstanceSource,
     view: SharedView['view'],
     retains: boolean,
-    unfiltered?: () => Promise<Source>,
+    unfiltered?: () => Promise<InstanceSource>,
   ) {
     const { prng, restClient, logger, namespace = DEFAULT_NAMESPACE } = this.#options;
     const probe = retains ? this.#probe : undefined;
@@ -179,7 +179,7 @@ export class ViewManager {
     return { pool, retaining };
   }
 
-  #keepSaved(name: string, filter: InstanceFilter, view: View, retaining?: RetainingSource): void {
+  #keepSaved(name: string, filter: InstanceFilter, view: InnerView, retaining?: RetainingSource): void {
     const { cache, restClient } = this.#options;
     if (!cache) return;
     const current = () => ({
@@ -199,7 +199,7 @@ export class ViewManager {
 }
 
 /** An instance's id names its cluster, so no change takes it out of this filter. */
-function selectCluster(source: Source, filter: Pick<InstanceFilter, 'cluster'>): Source {
+function selectCluster(source: InstanceSource, filter: Pick<InstanceFilter, 'cluster'>): InstanceSource {
   if (filter.cluster === undefined) return source;
   const matches = instanceMatcher(filter);
   return {
@@ -246,7 +246,7 @@ const openUntraced: OpenProbeConnection = (...how) => {
 
 /** A server that answers load probes is most likely the SDK's, and can confirm. Others are spared the question, and a certificate needs none. */
 function checkServer(
-  { url = '', service, loadProbes }: Instance,
+  { url = '', service, loadProbes }: KnownInstance,
   namespace: string | undefined,
 ): ServerCheck | undefined {
   if (!loadProbes || !/^http:/i.test(url)) return undefined;
@@ -260,6 +260,6 @@ function checkServer(
 }
 
 /** A stale view is being brought up to date already, unless it was refused: its next attempt may then wait at a member that hangs. */
-export function isCatchingUp({ stale, error }: Pick<View, 'stale' | 'error'>): boolean {
+export function isCatchingUp({ stale, error }: Pick<InnerView, 'stale' | 'error'>): boolean {
   return Boolean(stale) && !error;
 }

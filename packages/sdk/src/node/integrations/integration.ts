@@ -1,4 +1,4 @@
-import type { Call } from '@muster/calls';
+import type { ServiceCall } from '@muster/calls';
 import type { Dispatcher } from 'undici';
 import type { Logger, Off } from '../../core/events.ts';
 import type { RegisterOptions } from '../registration/register.ts';
@@ -9,7 +9,7 @@ export type SendFetch = (
   init: RequestInit & { affinity?: string },
 ) => Promise<Response>;
 /** Starts a call as soon as the instances of the service are known. */
-export type StartCall = (service: string, call: Call) => void;
+export type StartCall = (service: string, call: ServiceCall) => void;
 
 /** Adapts the client to a runtime, a framework or a library. Only `connect()` knows which integrations there are. */
 export type Integration = {

@@ -13,7 +13,7 @@ import { test } from 'node:test';
 import { ROOT_CONTEXT, type Span, type TracerProvider, trace } from '@opentelemetry/api';
 import { getGlobalDispatcher, setGlobalDispatcher, Agent as UndiciAgent } from '../transport/undici.ts';
 import {
-  type Agent,
+  type AgentWithAddRequest,
   failRequest,
   GLOBAL_DISPATCHER,
   IS_READABLE,
@@ -26,7 +26,8 @@ import {
   SPAN_KEY,
 } from './private-names.ts';
 
-const createAgent = (addRequest: Agent['addRequest']) => ({ addRequest }) as Agent;
+const createAgent = (addRequest: AgentWithAddRequest['addRequest']) =>
+  ({ addRequest }) as AgentWithAddRequest;
 
 test('an agent gets each request, learns its protocol, and can fail it without a socket', async () => {
   for (const client of [http, https]) {

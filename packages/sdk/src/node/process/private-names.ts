@@ -9,7 +9,9 @@ import type { RequestOptions } from 'node:https';
 const globals = globalThis as Record<string | symbol, unknown>;
 
 /** `node:http` calls `addRequest` on every agent, although its types omit it. */
-export type Agent = http.Agent & { addRequest(request: http.ClientRequest, options: RequestOptions): void };
+export type AgentWithAddRequest = http.Agent & {
+  addRequest(request: http.ClientRequest, options: RequestOptions): void;
+};
 
 /** Fails a request that has no socket, as Node's agents do. Without an error, it reports the one with which it was destroyed. */
 export function failRequest(request: http.ClientRequest, error: Error | undefined): void {

@@ -6,12 +6,12 @@ import { dirname, join } from 'node:path';
 import { isLoopbackHost, orElse, withoutBrackets } from '@muster/base';
 
 /** The file that `musterd` writes for a project. Without a `pid`, it has stopped and will try to reuse these URLs. */
-export type Note = {
+export type ProjectNote = {
   readonly pid?: number;
   readonly urls: readonly string[];
   readonly proxyPort?: number | undefined;
 };
-export type Running = Note & { readonly pid: number };
+export type Running = ProjectNote & { readonly pid: number };
 
 /** The path is relative to the project's folder. */
 export const NOTE_FILE = join('.muster', 'registry.json');
@@ -58,9 +58,9 @@ function findNote(folders: readonly string[]) {
  * Reads a folder's note. A note planted by another user or by a cloned repository is ignored, because it could redirect
  * the login.
  */
-function readNote(folder: string): Note | undefined {
+function readNote(folder: string): ProjectNote | undefined {
   const file = join(folder, NOTE_FILE);
-  const note = isOwn(dirname(file)) ? readOwn<Note>(file) : undefined;
+  const note = isOwn(dirname(file)) ? readOwn<ProjectNote>(file) : undefined;
   return Array.isArray(note?.urls) && note.urls.length > 0 && note.urls.every((url) => isOwnUrl(url, folder))
     ? note
     : undefined;
@@ -86,7 +86,7 @@ function isThisMachine(hostname: string): boolean {
   return Object.values(networkInterfaces()).some((own) => own?.some(({ address }) => address === host));
 }
 
-function isRunning(note: Note | undefined): note is Running {
+function isRunning(note: ProjectNote | undefined): note is Running {
   return note?.pid !== undefined && isAlive(note.pid);
 }
 
@@ -106,7 +106,11 @@ function isOwn(path: string): boolean {
 }
 
 /** The project of this user that occupies a port. */
-export type Holder = { readonly pid: number; readonly directory: string; readonly urls?: readonly string[] };
+export type PortHolder = {
+  readonly pid: number;
+  readonly directory: string;
+  readonly urls?: readonly string[];
+};
 
 /** Returns the file that records a port's holder, or `undefined` if the user has no home folder. */
 export function holderFile(port: string | number): string | undefined {
@@ -115,14 +119,14 @@ export function holderFile(port: string | number): string | undefined {
 }
 
 /** Returns the project whose registry is running on a local port, if that is known. */
-export function findHolder(port: string | number): Holder | undefined {
+export function findHolder(port: string | number): PortHolder | undefined {
   const file = holderFile(port);
-  const holder = file === undefined ? undefined : readOwn<Holder>(file);
+  const holder = file === undefined ? undefined : readOwn<PortHolder>(file);
   return holder && typeof holder.directory === 'string' && isAlive(holder.pid) ? holder : undefined;
 }
 
 /** The registry for a program that passes no `endpoints`. */
-export type Registry = {
+export type DefaultRegistry = {
   /** Returns the members, separated by commas. Each call looks them up again, because they may have moved. */
   readonly members: () => string;
   /**
@@ -137,7 +141,7 @@ export type Registry = {
 };
 
 /** Uses `MUSTER_ENDPOINTS`, then the project's running or most recent registry, then the default port. */
-export function findRegistry(env: NodeJS.ProcessEnv): Registry {
+export function findRegistry(env: NodeJS.ProcessEnv): DefaultRegistry {
   // The working directory may have been deleted.
   const folders = orElse<readonly string[]>(() => listFolders(process.cwd()), []);
   const found = () => findNote(folders)?.note?.urls;

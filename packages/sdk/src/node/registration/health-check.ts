@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type ConnectionOptions, connect } from 'node:tls';
 import { urlToHttpOptions } from 'node:url';
 import { parseUrlPort } from '@muster/contract';
-import { hangUp, type ProbeTarget, probeGrpc, probeHttp, probeTcp, type Verdict } from '@muster/probes';
+import { type HealthVerdict, hangUp, type ProbeTarget, probeGrpc, probeHttp, probeTcp } from '@muster/probes';
 import { type Duration, durationMs } from '../../core/duration.ts';
 import { CHECK_TIMEOUT_MS } from '../../core/limits.ts';
 import type { Tls } from '../process/environment.ts';
@@ -75,10 +75,10 @@ export function createHealthCheck(
   check: Check,
   getUrl: () => Promise<string>,
   { warn, isHttp2, readTls = () => ({}) }: CheckContext = {},
-): () => Promise<{ readonly health: Verdict['health']; readonly reason?: string }> {
+): () => Promise<{ readonly health: HealthVerdict['health']; readonly reason?: string }> {
   const chooseTls = createProbeTlsChooser(readTls);
-  let last: Verdict | undefined;
-  let shown: Verdict | undefined;
+  let last: HealthVerdict | undefined;
+  let shown: HealthVerdict | undefined;
   let differing = 0;
   return async () => {
     const url = new URL(await getUrl());
@@ -128,7 +128,7 @@ async function probe(
   url: URL,
   isHttp2: boolean | undefined,
   chooseTls: ProbeTlsChooser,
-): Promise<Verdict> {
+): Promise<HealthVerdict> {
   const { hostname, auth } = urlToHttpOptions(url);
   const target = {
     host: hostname as string,

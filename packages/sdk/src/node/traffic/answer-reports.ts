@@ -1,29 +1,7 @@
 /** Reports the answers that an instance has given, whoever has counted them. This entry is not published. */
-import type { ReportRow, TrialFrame } from '@muster/contract';
+import type { AnswerSource, OwnTrial, ReportRow, TrialFrame } from '@muster/contract';
 import type { InternalRegistration } from '../../services/services.ts';
 import { TrafficReporter } from './traffic-reporter.ts';
-
-/** The trial of a configuration in an instance's service. */
-export type OwnTrial = {
-  /** Rows that are counted from now on have this as their `trial`. */
-  readonly since: number;
-  /** Whether this instance is one of those that try the new value. Its rows then have `onTrial`. */
-  readonly isOnTrial: boolean;
-};
-
-/** The service, the instance, its version, its zone and `served` are added to such a row. */
-export type AnswerRow = Pick<
-  ReportRow,
-  'operation' | 'trial' | 'onTrial' | 'overlaps' | 'calls' | 'errors' | 'statuses' | 'bodies' | 'latency'
->;
-
-/** Counts the answers of one instance. */
-export type AnswerSource = {
-  /** Gets each change of the trial, and one that is already running. It gets `undefined` when the trial or the socket has ended. */
-  setTrial(trial: OwnTrial | undefined): void;
-  /** Returns the rows that have been counted since it was last called. */
-  take(): readonly AnswerRow[];
-};
 
 export type AnswerReports = {
   /** Has the source's rows taken for the next report, at the server's pace. Call it again after each `take`. */

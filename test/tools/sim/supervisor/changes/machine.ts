@@ -1,14 +1,14 @@
 /** One host of the service, with its cache and one process of `musterd run` or `musterd up` at a time. */
 import type { Clock } from '@muster/base';
 import {
-  type Command,
   type ConfigFolder,
   type ConfigValues,
   type Fault,
   type Host,
   LoneService,
   MainLoop,
-  type SavedValue,
+  type RunningCommand,
+  type SavedEntry,
   type ServiceSpec,
   Supervisor,
   type Turn,
@@ -42,11 +42,11 @@ type Process = {
 
 export class Machine {
   readonly name: string;
-  readonly cache = new Map<string, SavedValue>();
+  readonly cache = new Map<string, SavedEntry>();
   readonly programs: ConfiguredProgram[] = [];
   readonly subscriptions: SimulatedSubscription[] = [];
   /** The checks and the reload commands that run. */
-  readonly commands = new Set<Command>();
+  readonly commands = new Set<RunningCommand>();
   spec: Version;
   /** How many of the `programs` earlier processes have started. */
   earlierPrograms = 0;
@@ -207,7 +207,7 @@ export class Machine {
     return { program, probe: program, folder };
   }
 
-  #check(values: ConfigValues): Command {
+  #check(values: ConfigValues): RunningCommand {
     const flaws = values.map((value) => findFlaw([value]));
     const { prng } = this.#around.world;
     const durationMs = flaws.includes('hangsCheck') ? undefined : prng.int(1, prng.pick([100, 100, 3_000]));
@@ -215,7 +215,7 @@ export class Machine {
   }
 
   /** A command without a duration hangs. */
-  #run(durationMs: number | undefined, outcome: Fault | undefined): Command {
+  #run(durationMs: number | undefined, outcome: Fault | undefined): RunningCommand {
     const fault = Promise.withResolvers<Fault | undefined>();
     const command = { fault: fault.promise, cancel: () => void this.commands.delete(command) };
     this.commands.add(command);

@@ -1,9 +1,5 @@
 /** Checks the `PROMISES` about changes, against what the programs, the caches and the registry see. */
-import type {
-  ConfigAnswer,
-  ConfigValue,
-  ConfigValues,
-} from '../../../../../packages/supervisor/src/index.ts';
+import type { ConfigAnswer, ConfigValues, EntryValue } from '../../../../../packages/supervisor/src/index.ts';
 import type { SimulatedRegistry } from '../registry.ts';
 import type { World } from '../world.ts';
 import type { Machine } from './machine.ts';
@@ -113,7 +109,7 @@ export class ChangeOracle {
     this.#checkWhole(launch.id, values);
   }
 
-  checkSave({ text, versions }: ConfigValue): void {
+  checkSave({ text, versions }: EntryValue): void {
     this.#world.check(
       text === undefined || this.#store.everPromoted.has(versions),
       'promoted',
@@ -124,7 +120,7 @@ export class ChangeOracle {
   checkAnswer(
     machine: Machine,
     subscription: SimulatedSubscription,
-    value: ConfigValue,
+    value: EntryValue,
     { state, reason = '' }: ConfigAnswer,
   ): void {
     const { instanceId, following, name } = subscription;
@@ -203,7 +199,7 @@ export class ChangeOracle {
   /** Call it long after good values were written. */
   checkAgreement(): void {
     const promoted = [...this.#store.promoted.values()];
-    const hasAll = (values: Iterable<ConfigValue>) =>
+    const hasAll = (values: Iterable<EntryValue>) =>
       promoted.every(({ versions }) => [...values].some((value) => value.versions === versions));
     for (const machine of this.machines) {
       const { name, spec, programs, cache, subscriptions } = machine;

@@ -2,9 +2,9 @@
 import type {
   ConfigAnswer,
   ConfigSubscription,
-  ConfigValue,
+  EntryValue,
   FailedAttempt,
-  Following,
+  FollowOptions,
   Turn,
 } from '../../../../../packages/supervisor/src/index.ts';
 import type { SimulatedRegistry } from '../registry.ts';
@@ -16,11 +16,11 @@ const LEASE_MS = 8_000;
 const ROLLOUT_LIMIT_MS = 150_000;
 /** A change goes on without a reader that has not answered its offer for this long, and is not taking a value. */
 const SILENCE_MS = 12_000;
-const NOTHING: ConfigValue = { text: undefined, versions: '', isTrial: false, isSecret: false };
+const NOTHING: EntryValue = { text: undefined, versions: '', isTrial: false, isSecret: false };
 
 type Rollout = {
   readonly way: Write['way'];
-  readonly values: ReadonlyMap<string, ConfigValue>;
+  readonly values: ReadonlyMap<string, EntryValue>;
   readonly sinceMs: number;
   /** The id of the reader that is on trial, and since when it has had the values. */
   trial?: string | undefined;
@@ -29,31 +29,31 @@ type Rollout = {
 
 export class SimulatedSubscription implements ConfigSubscription {
   readonly name: string;
-  readonly following: Following;
+  readonly following: FollowOptions;
   instanceId: string | undefined;
   /** What was last sent. Each sending has an object of its own. */
-  take: ConfigValue | undefined;
-  offer: ConfigValue | undefined;
+  take: EntryValue | undefined;
+  offer: EntryValue | undefined;
   isClosed = false;
   /** Runs for each answer, even one that the registry never gets. */
-  onAnswer = (_value: ConfigValue, _answer: ConfigAnswer) => {};
+  onAnswer = (_value: EntryValue, _answer: ConfigAnswer) => {};
 
   readonly #store: SimulatedStore;
   /** The answers by `versions`, for offers and for takes. */
   readonly #answers = new Map<string, ConfigAnswer['state']>();
 
-  constructor(store: SimulatedStore, name: string, following: Following) {
+  constructor(store: SimulatedStore, name: string, following: FollowOptions) {
     this.#store = store;
     this.name = name;
     this.following = following;
     this.instanceId = following.reader?.instanceId;
   }
 
-  findAnswer(value: ConfigValue | undefined): ConfigAnswer['state'] | undefined {
+  findAnswer(value: EntryValue | undefined): ConfigAnswer['state'] | undefined {
     return value && this.#answers.get(value.versions);
   }
 
-  answer(value: ConfigValue, answer: ConfigAnswer): void {
+  answer(value: EntryValue, answer: ConfigAnswer): void {
     this.onAnswer(value, answer);
     this.#answers.set(value.versions, answer.state);
   }
@@ -70,7 +70,7 @@ export class SimulatedSubscription implements ConfigSubscription {
 }
 
 export class SimulatedStore {
-  readonly promoted = new Map<string, ConfigValue>();
+  readonly promoted = new Map<string, EntryValue>();
   /** The `versions` of all values that have ever been promoted. */
   readonly everPromoted = new Set<string>();
   /** The names that each write has had. */
@@ -95,7 +95,7 @@ export class SimulatedStore {
     this.#watchLeases(world.nowMs);
   }
 
-  subscribe(name: string, following: Following): SimulatedSubscription {
+  subscribe(name: string, following: FollowOptions): SimulatedSubscription {
     const subscription = new SimulatedSubscription(this, name, following);
     this.#subscriptions.push(subscription);
     this.publish();
@@ -104,7 +104,7 @@ export class SimulatedStore {
 
   write({ way, flaws }: Write): void {
     const write = this.writes.push({ atMs: this.#world.nowMs, flaws }) - 1;
-    const values = new Map<string, ConfigValue>();
+    const values = new Map<string, EntryValue>();
     for (const [name, flaw] of Object.entries(flaws))
       values.set(name, { ...NOTHING, text: JSON.stringify({ write, flaw }), versions: `${name} v${write}` });
 

@@ -13,7 +13,7 @@ export type OwnDrain = {
 };
 
 /** The instances that one person has drained at one go. */
-export type Drain = {
+export type DrainGroup = {
   readonly reason: string | undefined;
   /** The event of its last instance, which has the author and the time. There is none for a lane, or for an old drain. */
   readonly event: RegistryEvent | undefined;
@@ -29,7 +29,7 @@ export function groupDrains(
   instances: readonly Instance[],
   events: readonly RegistryEvent[],
   ownDrains: readonly OwnDrain[],
-): Drain[] {
+): DrainGroup[] {
   const starts = events.filter(({ from, to }) => isDraining(to) && !isDraining(from));
   const latest = new Map(starts.toReversed().map((event) => [`${event.service}/${event.instance}`, event]));
   const ownByRevision = new Map(ownDrains.flatMap((own) => own.revisions.map((revision) => [revision, own])));
@@ -39,8 +39,8 @@ export function groupDrains(
     return { instance, event, own, timeMs: event ? Date.parse(event.time) : (own?.timeMs ?? 0) };
   });
 
-  const drains: Drain[] = [];
-  const open = new Map<string, { drain: Drain; timeMs: number }>();
+  const drains: DrainGroup[] = [];
+  const open = new Map<string, { drain: DrainGroup; timeMs: number }>();
   for (const { instance, event, own, timeMs } of dated.sort((a, b) => b.timeMs - a.timeMs)) {
     const reason = instance.override?.reason;
     const key = JSON.stringify(own?.timeMs ?? [reason, event?.user, event?.address]);
@@ -55,7 +55,10 @@ export function groupDrains(
 }
 
 /** Chooses the drain that Resume ends unless the person chooses others: the only one, or else the latest that is known to be theirs. */
-export function chooseOwnDrain(drains: readonly Drain[], user: string | undefined): Drain | undefined {
+export function chooseOwnDrain(
+  drains: readonly DrainGroup[],
+  user: string | undefined,
+): DrainGroup | undefined {
   if (drains.length === 1) return drains[0];
   return drains.find(({ isOwn, event }) => isOwn || (user !== undefined && event?.user === user));
 }

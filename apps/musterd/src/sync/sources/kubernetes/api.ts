@@ -30,7 +30,7 @@ type CollectionOptions = {
 };
 
 /** Its methods reject with a `LoginError` if the login fails or is refused. After any error, list again. */
-export class Collection {
+export class ResourceCollection {
   /** The uid of the login's priority level. It is new in every store, and reading it needs no permission. */
   store: string | undefined;
   readonly #options: CollectionOptions;

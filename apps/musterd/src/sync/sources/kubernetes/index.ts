@@ -2,10 +2,10 @@
 import { setMaxListeners } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
 import { onAbort } from '@muster/base';
-import { Failure } from '@muster/cli/command-line';
+import { CommandFailure } from '@muster/cli/command-line';
 import { INSTANCE_FIELDS } from '@muster/services';
-import { describeText, type Source, type SourceCommand } from '../source.ts';
-import { Collection } from './api.ts';
+import { describeText, type ImportSource, type SourceCommand } from '../source.ts';
+import { ResourceCollection } from './api.ts';
 import { Kubeconfig, type KubeconfigOptions, LoginError } from './kubeconfig.ts';
 import { KINDS } from './objects.ts';
 import { Translator } from './translator.ts';
@@ -43,13 +43,13 @@ export const KUBERNETES: SourceCommand = {
     try {
       return createKubernetesSource(values as KubernetesOptions);
     } catch (error) {
-      throw error instanceof LoginError ? new Failure(error.message) : error;
+      throw error instanceof LoginError ? new CommandFailure(error.message) : error;
     }
   },
 };
 
 /** Throws a `LoginError` if neither a valid kubeconfig nor a service account is found. */
-export function createKubernetesSource(options: KubernetesOptions): Source {
+export function createKubernetesSource(options: KubernetesOptions): ImportSource {
   const config = new Kubeconfig(options, process.env);
   const refusedClaims = new Map<string, string>();
   return {
@@ -94,7 +94,7 @@ async function follow(
   const collections = [...new Set(namespaces)].flatMap((namespace) =>
     KINDS.map(
       (kind) =>
-        new Collection({
+        new ResourceCollection({
           config,
           kind,
           namespace,

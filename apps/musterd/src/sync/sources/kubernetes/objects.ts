@@ -36,8 +36,8 @@ export type KubeObject = {
 };
 
 export type Service = ReturnType<typeof parseService>;
-export type Slice = ReturnType<typeof parseSlice>;
-export type Endpoint = Slice['endpoints'][number] & { readonly port: number };
+export type EndpointSlice = ReturnType<typeof parseSlice>;
+export type SliceEndpoint = EndpointSlice['endpoints'][number] & { readonly port: number };
 
 const isTcp = ({ protocol = 'TCP' }: Port) => protocol === 'TCP';
 
@@ -103,11 +103,11 @@ const ID_CHARS_MAX = 64;
 /** Merges the slices of a Service into its endpoints by instance id. `onSkip` is called if some lack the port. */
 export function mergeSlices(
   service: Service,
-  slices: Iterable<Slice>,
+  slices: Iterable<EndpointSlice>,
   chosen: Port,
   onSkip: () => void,
-): Map<string, Endpoint> {
-  const merged = new Map<string, Endpoint>();
+): Map<string, SliceEndpoint> {
+  const merged = new Map<string, SliceEndpoint>();
   for (const { isFromSelector, family, ports, endpoints } of [...slices].sort(
     (a, b) => a.version - b.version,
   )) {

@@ -6,7 +6,7 @@ import type { Sink, SourceInstance } from '../source.ts';
 import {
   choosePort,
   chooseScheme,
-  type Endpoint,
+  type EndpointSlice,
   type Kind,
   type KubeObject,
   mergeSlices,
@@ -14,7 +14,7 @@ import {
   parseSlice,
   parseVersion,
   type Service,
-  type Slice,
+  type SliceEndpoint,
 } from './objects.ts';
 
 /** Ready pods vanish for a moment while Kubernetes moves them between slices, so one that was not terminating stays this long. */
@@ -30,7 +30,7 @@ type Imported = { readonly instance: SourceInstance; readonly removeAtMs?: numbe
 /** All that is known under the key `NAMESPACE/NAME` of a Service. */
 type KnownService = {
   readonly key: string;
-  readonly slices: Map<string, Slice>;
+  readonly slices: Map<string, EndpointSlice>;
   service?: Service | undefined;
   /** The name that it holds in the registry. */
   name?: string | undefined;
@@ -233,7 +233,7 @@ function findProblem(
 
 /** Callers take critical and draining instances as a last resort, so a pod that has never served is neither up nor draining. */
 function describeState(
-  { isServing, isTerminating }: Endpoint,
+  { isServing, isTerminating }: SliceEndpoint,
   before: SourceInstance | undefined,
 ): Pick<SourceInstance, 'status' | 'health' | 'healthReason'> {
   const status = isTerminating ? 'draining' : 'up';

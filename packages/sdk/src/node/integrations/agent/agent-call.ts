@@ -3,13 +3,13 @@ import type { RequestOptions } from 'node:https';
 import type { Socket } from 'node:net';
 import {
   type Attempt,
-  Call,
   isConnectionLost,
   isIdempotent,
   logsInConnection,
   type RequestOutline,
   readHeader,
   type Scheme,
+  ServiceCall,
 } from '@muster/calls';
 import { abridgeForCloseReason } from '../../calls/close-reason.ts';
 import { bindToLane } from '../../process/lane-context.ts';
@@ -28,7 +28,7 @@ const TIMED_OUT = { name: 'TimeoutError' };
  * instance only while it has no connection. The exception is one without a body that may have met an idle connection's end,
  * the death of all local instances, or a version that lacks an asset.
  */
-export class AgentCall extends Call {
+export class AgentCall extends ServiceCall {
   readonly hasBodyFailed = false;
   /** This becomes true when a copy takes the request's place. */
   protected isIdempotent = false;

@@ -5,14 +5,14 @@ import { withoutBrackets } from '@muster/base';
 import { type Connections, INSTANCE_IDLE_MS } from '@muster/calls';
 import { INSTANCE_CONNECT_TIMEOUT_MS } from '@muster/services';
 import { AGENT_IDLE_MS } from '../../../core/limits.ts';
-import type { Agent } from '../../process/private-names.ts';
+import type { AgentWithAddRequest } from '../../process/private-names.ts';
 import { errors } from '../../transport/undici.ts';
 
 /** Node lowers an agent's timeout to a second less than a server announces. This is the highest that it takes. */
 const UNANNOUNCED_MS = 2 ** 31 - 1;
 
 /** A request's wait for a connection. One of the two methods is called. */
-export type Waiter = {
+type ConnectionWaiter = {
   /** Returns whether the request still wants the connection. */
   connected(): boolean;
   failed(error: Error): void;
@@ -23,11 +23,11 @@ export type Waiter = {
  * connected, so that a failure to connect leaves the request untouched for another instance.
  */
 export class InstanceAgent {
-  readonly #agent: Agent;
+  readonly #agent: AgentWithAddRequest;
   readonly #address: RequestOptions;
   readonly #isTls: boolean;
   /** Node calls `reuseSocket` or `createConnection` within `addRequest`, and they take the waiter from here. */
-  #waiter: Waiter | undefined;
+  #waiter: ConnectionWaiter | undefined;
   /** The newest idle connection is too old from then on. Its timer comes too late if the process was blocked. */
   #idleUntilMs = 0;
 
@@ -38,7 +38,7 @@ export class InstanceAgent {
     // Without a server name, Node would take the request's `Host`.
     this.#address = { host, port: port || (this.#isTls ? 443 : 80), servername: isIP(host) ? '' : host };
     const options = { ...tls, keepAlive: true, timeout: UNANNOUNCED_MS } as https.AgentOptions;
-    const agent = new (this.#isTls ? https : http).Agent(options) as Agent;
+    const agent = new (this.#isTls ? https : http).Agent(options) as AgentWithAddRequest;
     const { keepSocketAlive, reuseSocket, createConnection, getName } = agent;
     // Node builds and hashes the name of a socket's pool three times for each request.
     agent.getName = (options = {}) => (this.#isPlain(options) ? origin : getName.call(agent, options));
@@ -56,7 +56,7 @@ export class InstanceAgent {
       this.#waiter?.connected();
     };
     agent.createConnection = (options, done) => {
-      const waiter = this.#waiter as Waiter;
+      const waiter = this.#waiter as ConnectionWaiter;
       try {
         const socket = createConnection.call(agent, options) as Socket;
         this.#whenConnected(socket, waiter, () => done?.(null, socket));
@@ -69,7 +69,7 @@ export class InstanceAgent {
   }
 
   /** Gives the request a connection, unless the waiter refuses it. `options` are the request's own. */
-  connect(request: ClientRequest, options: RequestOptions, waiter: Waiter): void {
+  connect(request: ClientRequest, options: RequestOptions, waiter: ConnectionWaiter): void {
     if (performance.now() > this.#idleUntilMs) this.closeIdle();
     this.#waiter = waiter;
     this.#agent.addRequest(
@@ -94,7 +94,7 @@ export class InstanceAgent {
     return !this.#isTls && !localAddress && !family && !lookup;
   }
 
-  #whenConnected(socket: Socket, waiter: Waiter, handOver: () => void): void {
+  #whenConnected(socket: Socket, waiter: ConnectionWaiter, handOver: () => void): void {
     const { host, port } = this.#address;
     const timer = setTimeout(() => {
       const text = `${host}:${port} accepted no connection within ${INSTANCE_CONNECT_TIMEOUT_MS} ms`;

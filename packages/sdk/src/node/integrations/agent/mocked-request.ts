@@ -2,7 +2,7 @@
 import http, { type ClientRequest, type IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
-import type { Agent } from '../../process/private-names.ts';
+import type { AgentWithAddRequest } from '../../process/private-names.ts';
 import { connectToRelay, type Forward } from '../mocks/mock-relay.ts';
 import type { AgentCallOptions } from './agent-call.ts';
 import { retarget } from './request-head.ts';
@@ -21,7 +21,7 @@ export function requestPastMocks(
   start: Start,
 ): void {
   retarget(request, url);
-  const agent = new http.Agent() as Agent;
+  const agent = new http.Agent() as AgentWithAddRequest;
   agent.createConnection = (_, done) =>
     void connectToRelay(forwardTo(start), (socket) => done?.(null, socket));
   agent.addRequest(request, options);
@@ -37,7 +37,13 @@ function forwardTo(start: Start): Forward {
     new Promise((resolve, reject) => {
       const agent = { keepAlive: true, addRequest: (request: ClientRequest) => start(request, path) };
       const { method, rawHeaders: headers } = incoming;
-      const request = new RealRequest({ method, path, headers, signal, agent: agent as unknown as Agent });
+      const request = new RealRequest({
+        method,
+        path,
+        headers,
+        signal,
+        agent: agent as unknown as AgentWithAddRequest,
+      });
       const answered = (response: IncomingMessage, body: Readable) => {
         const { statusCode, statusMessage, rawHeaders } = response;
         resolve({ status: statusCode as number, statusText: statusMessage, headers: rawHeaders, body });

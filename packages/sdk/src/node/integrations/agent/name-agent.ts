@@ -3,7 +3,12 @@ import http, { type ClientRequest } from 'node:http';
 import https from 'node:https';
 import type { Scheme } from '@muster/calls';
 import { parseService } from '../../calls/service-names.ts';
-import { type Agent, areAgentsMocked, areSocketsMocked, isFromHttps } from '../../process/private-names.ts';
+import {
+  type AgentWithAddRequest,
+  areAgentsMocked,
+  areSocketsMocked,
+  isFromHttps,
+} from '../../process/private-names.ts';
 import type { Integration, StartCall } from '../integration.ts';
 import { AgentCall, type AgentCallOptions } from './agent-call.ts';
 import { connectPastMocks, requestPastMocks } from './mocked-request.ts';
@@ -49,13 +54,13 @@ function createInterceptor(start: StartCall): Interceptor {
 /** Returns an agent for both `http:` and `https:`. It leaves other hosts to the global agents, whose settings it inherits. */
 export function createAgent(start: StartCall): https.Agent {
   const intercept = createInterceptor(start);
-  const addRequest: Agent['addRequest'] = (request, options) => {
+  const addRequest: AgentWithAddRequest['addRequest'] = (request, options) => {
     if (intercept(request, options)) return;
-    if (request.protocol !== 'https:') (http.globalAgent as Agent).addRequest(request, options);
+    if (request.protocol !== 'https:') (http.globalAgent as AgentWithAddRequest).addRequest(request, options);
     else {
       // Node has filled in this agent's `defaultPort`, which it reads without telling the protocol.
       const port = options.port === 80 ? 443 : options.port;
-      (https.globalAgent as http.Agent as Agent).addRequest(request, { ...options, port });
+      (https.globalAgent as http.Agent as AgentWithAddRequest).addRequest(request, { ...options, port });
     }
   };
   // msw 2 and nock 14 call this in place of `addRequest`.
@@ -86,7 +91,7 @@ const INTERCEPTORS = Symbol.for('muster.interceptors');
 export const agent: Integration = {
   install({ start }) {
     const lists = [http.globalAgent, https.globalAgent].map((globalAgent) =>
-      getInterceptors(globalAgent as Agent),
+      getInterceptors(globalAgent as AgentWithAddRequest),
     );
     const own = createInterceptor(start);
     for (const list of lists) list.push(own);
@@ -96,7 +101,7 @@ export const agent: Integration = {
   },
 };
 
-function getInterceptors(agent: Agent & { [INTERCEPTORS]?: Interceptor[] }): Interceptor[] {
+function getInterceptors(agent: AgentWithAddRequest & { [INTERCEPTORS]?: Interceptor[] }): Interceptor[] {
   if (agent[INTERCEPTORS]) return agent[INTERCEPTORS];
   const list: Interceptor[] = [];
   const { addRequest } = agent;

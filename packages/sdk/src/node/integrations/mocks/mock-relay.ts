@@ -7,7 +7,7 @@ import { AsyncResource } from 'node:async_hooks';
 import { createServer, type IncomingMessage } from 'node:http';
 import { type AddressInfo, Socket } from 'node:net';
 import { type Duplex, pipeline, type Readable } from 'node:stream';
-import { type CallOptions, copyHeaders } from '@muster/calls';
+import { copyHeaders, type DispatcherCallOptions } from '@muster/calls';
 import { areSocketsMocked } from '../../process/private-names.ts';
 import { Client, Dispatcher } from '../../transport/undici.ts';
 import type { Dispatch, Integration } from '../integration.ts';
@@ -94,7 +94,7 @@ function formatHead({ status, statusText, headers }: Relayed): string {
 
 /** Offers a request to the mocks, and gives it to `dispatch` if none answers. */
 function dispatchPastMocks(
-  options: CallOptions,
+  options: DispatcherCallOptions,
   handler: Dispatcher.DispatchHandler,
   dispatch: Dispatch,
 ): boolean {
@@ -113,12 +113,19 @@ function dispatchPastMocks(
   return true;
 }
 
-function forwardTo(dispatch: Dispatch, options: CallOptions): Forward {
+function forwardTo(dispatch: Dispatch, options: DispatcherCallOptions): Forward {
   const real = Object.assign(new Dispatcher(), { dispatch });
   const { origin, method, affinity, idempotent, headersTimeout, bodyTimeout, upgrade } = options;
   return async (request, path, signal) => {
     const headers = keepEndToEnd(request.rawHeaders);
-    const kept = { origin, method, affinity, idempotent, headersTimeout, bodyTimeout } as CallOptions;
+    const kept = {
+      origin,
+      method,
+      affinity,
+      idempotent,
+      headersTimeout,
+      bodyTimeout,
+    } as DispatcherCallOptions;
     const common = { ...kept, path, headers, signal, responseHeaders: 'raw' as const };
     if (upgrade) {
       const { headers, socket } = await real.upgrade({ ...common, protocol: String(upgrade) });

@@ -1,7 +1,7 @@
 /** The span of a call by name. It follows https://opentelemetry.io/docs/specs/semconv/http/http-spans/. */
-import type { Call, CallSpan } from '@muster/calls';
+import type { CallSpan, ServiceCall } from '@muster/calls';
 import { hostAndPort } from '@muster/contract';
-import type { Instance } from '@muster/services';
+import type { KnownInstance } from '@muster/services';
 import type { Attributes, Span, SpanKind, SpanStatusCode, Tracer } from '@opentelemetry/api';
 import { SPAN_KEY } from '../../process/private-names.ts';
 import {
@@ -33,7 +33,7 @@ class OpenTelemetrySpan implements CallSpan {
   #span: Span | undefined;
   #attempts = 0;
 
-  constructor(tracer: Tracer, service: string, { method, scheme, path }: Call) {
+  constructor(tracer: Tracer, service: string, { method, scheme, path }: ServiceCall) {
     const isKnown = KNOWN_METHOD.test(method);
     const attributes = {
       'http.request.method': isKnown ? method : '_OTHER',
@@ -54,17 +54,17 @@ class OpenTelemetrySpan implements CallSpan {
     this.#span = span.isRecording() ? span : undefined;
   }
 
-  tried(instance: Instance): void {
+  tried(instance: KnownInstance): void {
     if (this.#attempts > 0) this.#span?.setAttribute('http.request.resend_count', this.#attempts);
     this.#attempts++;
     this.goesTo(instance);
   }
 
-  goesTo(instance: Instance): void {
+  goesTo(instance: KnownInstance): void {
     this.#span?.setAttributes(toAttributes(instance));
   }
 
-  attemptFailed(instance: Instance, error: unknown): void {
+  attemptFailed(instance: KnownInstance, error: unknown): void {
     this.#span?.addEvent('muster.attempt.failed', {
       ...toAttributes(instance),
       'error.type': getErrorType(error),
@@ -87,7 +87,7 @@ class OpenTelemetrySpan implements CallSpan {
   }
 }
 
-function toAttributes({ id, url }: Instance): Attributes {
+function toAttributes({ id, url }: KnownInstance): Attributes {
   const { host, port } = hostAndPort({ url }) ?? {};
   return { 'muster.instance.id': id, 'network.peer.address': host, 'network.peer.port': port };
 }
