@@ -41,7 +41,7 @@ class VirtualEnvironment {
 }
 
 const TOOLS = new VirtualEnvironment('python', [
-  'test/interop/python/requirements.txt',
+  'test/interop/store/clients/python/requirements.txt',
   'apps/examples/polyglot-shop/requirements.txt',
   'apps/examples/stacks/openapi-python-client/requirements.txt',
 ]);

@@ -13,7 +13,9 @@ import { pythonProgram } from './python.ts';
 import { addUser, enableAuth } from './users.ts';
 
 const PROGRAM = pythonProgram('schemathesis');
-const HOOKS = fileURLToPath(new URL('../interop/python/schemathesis_hooks.py', import.meta.url));
+const HOOKS = fileURLToPath(
+  new URL('../interop/store/clients/python/schemathesis_hooks.py', import.meta.url),
+);
 const CHECKS = [
   'status_code_conformance',
   'content_type_conformance',

@@ -1,4 +1,4 @@
-/** A server refuses what it does not know, and says so. test/stress/upgrade has a real earlier build. */
+/** A server refuses what it does not know, and says so. test/stress/cluster/upgrade has a real earlier build. */
 import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import { after, before, describe, type TestContext, test } from 'node:test';

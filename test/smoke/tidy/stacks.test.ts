@@ -15,7 +15,10 @@ for (const row of rows) {
   test(`the guide's row for ${stack} agrees with its example`, () => {
     assert.ok(folder, 'expected a link to an example, a version and the lines');
     const sources = below(folder).map(read).join('\n');
-    const tests = ['test/interop/stacks', 'test/stress/stacks'].flatMap(below).map(read).join('\n');
+    const tests = ['test/interop/calls/stacks', 'test/stress/calls/stacks']
+      .flatMap(below)
+      .map(read)
+      .join('\n');
     assert.ok(tests.includes(`installExample('${example}'`), 'no test installs the example');
     for (const [version] of versions.matchAll(/\d+\.\d+\.\d+/g))
       assert.ok(sources.includes(version), `the example does not pin ${version}`);

@@ -1,4 +1,4 @@
-/** Valid values that do harm, with real members, instances and callers. `test/stress/config-harm.test.ts` has the slower cases. */
+/** Valid values that do harm, with real members, instances and callers. `test/stress/configs/harm.test.ts` has the slower cases. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { EventList } from '@muster/contract';

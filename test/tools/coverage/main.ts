@@ -42,7 +42,7 @@ const listener = new URL('./listen.ts', import.meta.url).href;
 /** Whole clusters in one process, held against the model and etcd's rules. */
 const IN_PROCESS = [
   'test/suites/conformance/member.test.ts',
-  'test/stress/conformance/model.test.ts',
+  'test/stress/store/conformance/model.test.ts',
   'test/suites/model/member-vs-model.test.ts',
 ];
 
@@ -52,7 +52,13 @@ const RUNS: Record<string, () => readonly string[]> = {
     '--test',
     '--test-reporter=dot',
     ...globSync(`packages/{${PACKAGES.join()}}/{src,test}/**/*.test.ts`, { cwd: root }),
-    ...globSync(['test/system/{disk,scale}/*.test.ts', 'test/stress/scale/*.test.ts'], { cwd: root }),
+    ...globSync(
+      [
+        'test/system/store/{disk/*,delete-limit}.test.ts',
+        'test/stress/store/{long-commands,memory-returns}.test.ts',
+      ],
+      { cwd: root },
+    ),
     ...IN_PROCESS,
   ],
   simulator: () => [simulator, '--from', values.from, '--seeds', values.seeds],

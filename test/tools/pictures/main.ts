@@ -2,8 +2,8 @@
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { Page } from 'playwright-core';
-import { openShop, SHOP } from '../../interop/browser/console/busy-shop.ts';
-import { startConsole } from '../../interop/browser/console/harness.ts';
+import { openShop, SHOP } from '../../interop/console/busy-shop.ts';
+import { startConsole } from '../../interop/console/harness.ts';
 import { slowCaller } from '../../support/slow-caller.ts';
 
 const world = await startConsole(1);

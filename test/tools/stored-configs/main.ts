@@ -6,7 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { installRelease } from '../../stress/upgrade/releases.ts';
+import { installRelease } from '../../stress/cluster/upgrade/releases.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { base64, fromBase64, post, putKey } from '../../support/etcd-json.ts';
 import { makeMember } from '../../support/muster.ts';

@@ -16,7 +16,7 @@ import {
   RUN,
   writeNote,
 } from '../../smoke/releases/stored-data.ts';
-import { installRelease } from '../../stress/upgrade/releases.ts';
+import { installRelease } from '../../stress/cluster/upgrade/releases.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { base64, post, putKey } from '../../support/etcd-json.ts';

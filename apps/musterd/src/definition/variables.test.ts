@@ -1,4 +1,4 @@
-/** What Muster adds to the variables of Compose. test/interop/compose tries what the two have in common. */
+/** What Muster adds to the variables of Compose. test/interop/application/compose tries what the two have in common. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** Elastic APM 4.18.0 and New Relic 14.5.1 follow these channels. `test/stress/stacks/tracers.test.ts` runs the tracers themselves. */
+/** Elastic APM 4.18.0 and New Relic 14.5.1 follow these channels. `test/stress/calls/stacks/tracers.test.ts` runs the tracers themselves. */
 import assert from 'node:assert/strict';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';

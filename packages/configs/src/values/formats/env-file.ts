@@ -1,4 +1,4 @@
-/** The syntax of Compose's `.env` and `env_file`, for texts whose lines end in a line feed. test/interop/compose compares it with Compose itself. */
+/** The syntax of Compose's `.env` and `env_file`, for texts whose lines end in a line feed. test/interop/application/compose compares it with Compose itself. */
 
 type Assignment = {
   /** The variable's name. */

@@ -1,6 +1,6 @@
 /**
  * Fails when Node or a library drops a private name. The libraries that only users install are tried for real elsewhere: msw,
- * nock, Next.js and `@opentelemetry/core` in `test/interop/stacks`, and `signal-exit` in `test/system/sdk/shutdown.test.ts`.
+ * nock, Next.js and `@opentelemetry/core` in `test/interop/calls/stacks`, and `signal-exit` in `test/system/sdk/shutdown.test.ts`.
  */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';

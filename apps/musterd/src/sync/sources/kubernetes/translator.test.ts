@@ -1,4 +1,4 @@
-/** The orders of events that a real cluster shows only by chance. test/interop/sync has the real one. */
+/** The orders of events that a real cluster shows only by chance. test/interop/registry/sync has the real one. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RecordingSink } from '../../../../test/recording-sink.ts';

@@ -1,0 +1,12 @@
+import { describe } from 'node:test';
+import { rolloutsSuite } from '../../suites/sdk/rollouts-suite.ts';
+import { skip, startGateways } from '../sdk/gateways.ts';
+
+describe('rollouts on gateways before etcd', { skip }, () =>
+  rolloutsSuite(async (size) => {
+    const cluster = await startGateways(size);
+    // The gateway that reads a service first is elected.
+    await fetch(`${cluster.endpoints[0]}/v1/services/any/instances`);
+    return { ...cluster, leader: async () => 0 };
+  }),
+);

@@ -1,0 +1,45 @@
+/** The gateway's suite against each release of etcd. The interop tier runs it against the newest. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { Child } from '../../support/child.ts';
+import { ETCD_RELEASES } from '../../support/etcd-releases.ts';
+import { buildGoProgram } from '../../support/go.ts';
+
+const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+
+/** These files start the release that `ETCD_RELEASE` names. */
+const SUITE = [
+  'interop/gateway/conformance',
+  'interop/configs/store',
+  'interop/gateway/across-gateways',
+  'interop/gateway/failover',
+  'interop/gateway/gateway',
+  'interop/gateway/ordinary-user',
+  'interop/gateway/replaced-store',
+  'interop/gateway/security',
+  'interop/configs/sdk',
+  'interop/sdk/kv',
+  'interop/sdk/locks',
+  'interop/calls/rollouts',
+  'stress/sdk/ordinary-user',
+].map((name) => `test/${name}.test.ts`);
+
+for (const release of ETCD_RELEASES)
+  test(`the gateway's suite passes in front of etcd ${release}`, async (t) => {
+    if (release !== '3.4') await buildGoProgram(`etcd-${release}`);
+    // Node would not run tests from within a test, and CI makes a missing program a failure.
+    const env = { ETCD_RELEASE: release, NODE_TEST_CONTEXT: undefined, CI: 'true' };
+    const runner = new Child(process.execPath, ['test/tools/runner/main.ts', 'interop', ...SUITE], {
+      cwd: ROOT,
+      env,
+    });
+    assert.equal(await runner.exited, 'exit code 0', runner.output);
+    t.diagnostic(
+      runner.output
+        .trim()
+        .split('\n')
+        .slice(-SUITE.length - 3)
+        .join('\n'),
+    );
+  });
