@@ -176,7 +176,7 @@ async function requireRevokedKeys(values: GatewayFlagValues, accounts: EtcdAccou
   }
 }
 
-/** Returns the options for a call that passes none of the layers. */
+/** Returns the options for a call that passes none of the interceptors. */
 async function toStoreCall(identities: Identities, call: EtcdCallOptions): Promise<EtcdCallOptions> {
   return identities.covers(call.token) ? (await actAs(identities, call)).call : call;
 }

@@ -7,7 +7,7 @@ import type { UpstreamEtcd } from './upstream.ts';
 import { withClusterLimits } from './upstream-limits.ts';
 
 type RemoteStore = {
-  /** The store around which the layers are stacked. */
+  /** The store at the end of the chain of interceptors. */
   readonly store: EtcdApi;
   /** The connection for the calls of clients. */
   readonly clients: EtcdApi;

@@ -73,7 +73,7 @@ export class Configs {
   readonly writer: ConfigWriter;
   /** Tells what a client may do. The table, the values and the writer check nothing. */
   readonly access: ConfigAccess;
-  /** This server's readers with their answers, and the census of all servers' readers. It checks no permissions. */
+  /** This server's readers with their answers, and the list of all servers' readers. It checks no permissions. */
   readonly readers: Readers;
   /** Follows, polls and lists readers, with a client's permissions. */
   readonly following: Following;

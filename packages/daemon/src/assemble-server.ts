@@ -20,7 +20,12 @@ import { type AdapterValues, type GrpcSettings, openAdapters } from './adapters.
 import { formatExpiries, type TlsPorts } from './certificate-metrics.ts';
 import type { ClientPolicy } from './flags.ts';
 import { createGatewayClient, PUBLIC_KEY } from './gateway-port.ts';
-import { type LayerParts, listLayers, type ServerParts, stackLayers } from './layers.ts';
+import {
+  chainInterceptors,
+  type InterceptorParts,
+  listInterceptors,
+  type ServerParts,
+} from './interceptors.ts';
 import type { Logger } from './logger.ts';
 import { failingReadiness } from './readiness-gate.ts';
 import { SecurePrng } from './secure-prng.ts';
@@ -111,7 +116,7 @@ function createAuthorFinder(options: AssemblyOptions): AuditOptions['identify'] 
     );
 }
 
-type Workers = Pick<LayerParts, 'gateways' | 'registrants'> & {
+type Workers = Pick<InterceptorParts, 'gateways' | 'registrants'> & {
   readonly registry: Registry;
   readonly configs: Configs;
 };
@@ -133,7 +138,7 @@ function startOwnWork(runtime: Runtime, { isLeader, identities }: AssemblyOption
   };
 }
 
-/** Builds the layers around the store, and the registry on them. */
+/** Builds the interceptors around the store, and the registry on them. */
 function openRegistry(runtime: Runtime, options: AssemblyOptions) {
   const { role, store, ownApi, identities, queryPeers: askMembers, isLeader } = options;
   const findUser = findCurrentUser.bind(undefined, options);
@@ -157,7 +162,7 @@ function openRegistry(runtime: Runtime, options: AssemblyOptions) {
     getRegistry: () => registry,
     getConfigs: () => configs,
   };
-  const enterAt = stackLayers(store, listLayers(parts));
+  const enterAt = chainInterceptors(store, listInterceptors(parts));
   const apis = {
     grpc: enterAt['observed watches'],
     registry: enterAt['gateway entry'],

@@ -25,7 +25,7 @@ const POLICY = {
 it('a stopping server fails readiness over both HTTP versions, and serves everything else', async () => {
   const log = createLogger({ level: 'error', format: 'json', outputs: ['stderr'] });
   const runtime = createRuntime(POLICY, log, new Metrics());
-  // The server's layers inherit from the API, through which the private fields of a class cannot be reached.
+  // The server's interceptors inherit from the API, through which the private fields of a class cannot be reached.
   const api = new Proxy(new StoreApi(runtime.clock), { get: (of, name) => Reflect.get(of, name)?.bind(of) });
   const limits = gatewayLimits();
   const { gateway, http, connectionLimiter, failReadiness, leave } = await assembleServer(runtime, {

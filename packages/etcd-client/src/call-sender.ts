@@ -73,8 +73,8 @@ export class CallSender {
           signal: options?.signal,
           caller: options?.caller,
         };
-        const trial = this.verifier.before(channel, sending, !options?.token);
-        if (trial) sending.timeoutMs = await trial.then(leftMs);
+        const verification = this.verifier.before(channel, sending, !options?.token);
+        if (verification) sending.timeoutMs = await verification.then(leftMs);
         const answer = await call(channel, sending);
         channel.succeeded();
         return answer;

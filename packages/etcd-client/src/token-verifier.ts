@@ -15,8 +15,8 @@ type KnownTokens = {
   readonly connection: number;
   /** The tokens that the member has accepted. */
   readonly verified: Set<string>;
-  /** The shared trials that are under way. */
-  readonly trials: Map<string, Promise<void>>;
+  /** The shared verifications that are under way. */
+  readonly verifications: Map<string, Promise<void>>;
 };
 
 /**
@@ -44,23 +44,25 @@ export class TokenVerifier {
     if (!isOwn && caller !== undefined) return this.#verify(channel, sending, known);
     if (!SIMPLE_TOKEN.test(token)) return undefined;
 
-    // Such calls have no permits, and thousands may begin at once. They share one trial, and go on if that is only slow.
-    let trial = known.trials.get(token);
-    if (trial === undefined) {
-      trial = this.#verify(channel, { token }, known)
+    // Such calls have no permits, and thousands may begin at once. They share one verification, and go on if that is only slow.
+    let verification = known.verifications.get(token);
+    if (verification === undefined) {
+      verification = this.#verify(channel, { token }, known)
         .catch((failure: CallFailure) =>
           failure.code === GrpcCode.DEADLINE_EXCEEDED ? undefined : Promise.reject(failure),
         )
-        .finally(() => known.trials.delete(token));
-      known.trials.set(token, trial);
+        .finally(() => known.verifications.delete(token));
+      known.verifications.set(token, verification);
     }
-    return timeoutMs < CLIENT_LIMITS.checkTimeoutMs ? waitAtMost(this.#clock, timeoutMs, trial) : trial;
+    return timeoutMs < CLIENT_LIMITS.checkTimeoutMs
+      ? waitAtMost(this.#clock, timeoutMs, verification)
+      : verification;
   }
 
   #getKnown(channel: EndpointChannel): KnownTokens {
     let known = this.#known.get(channel);
     if (known?.connection !== channel.connection) {
-      known = { connection: channel.connection, verified: new Set(), trials: new Map() };
+      known = { connection: channel.connection, verified: new Set(), verifications: new Map() };
       this.#known.set(channel, known);
     }
     return known;

@@ -106,7 +106,7 @@ export class Harness {
   engine = new MemoryEngine();
   machine: StateMachine;
   readonly #options: StateMachineOptions;
-  #tag = 0;
+  #appliedIndex = 0;
 
   constructor(options: Partial<StateMachineOptions> = {}) {
     this.#options = { minLeaseTtlSeconds: 2, ...options };
@@ -115,7 +115,7 @@ export class Harness {
 
   /** Through the bytes of the log, as in life. */
   apply(command: Command): ApplyOutcome {
-    const bytes = encodeCommand({ member: 1n, sequence: ++this.#tag }, command);
+    const bytes = encodeCommand({ member: 1n, sequence: ++this.#appliedIndex }, command);
     return this.machine.apply(decodeCommand(bytes).command);
   }
 
@@ -149,7 +149,7 @@ export class Harness {
 
   seal(): void {
     this.machine.flushMeta();
-    this.engine.commit(++this.#tag);
+    this.engine.commit(++this.#appliedIndex);
   }
 
   /** Goes on with what a crash leaves: the last sealed state. */

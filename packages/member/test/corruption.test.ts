@@ -34,7 +34,7 @@ function spoil({ disk }: SimMember): void {
   const changed = record.slice();
   changed[changed.length - 1] = (changed.at(-1) as number) ^ 1;
   disk.engine.put('revisions', at, changed);
-  disk.engine.commit(disk.engine.lastTag);
+  disk.engine.commit(disk.engine.lastAppliedIndex);
 }
 
 test('members that start together answer one another before they serve, and one that differs does not start', async () => {

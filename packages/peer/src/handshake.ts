@@ -180,7 +180,7 @@ export function otherStore(
 export function findRefusal(
   hello: Hello,
   self: Self,
-  standing: (sender: NodeId) => 'member' | 'removed' | 'unknown',
+  membership: (sender: NodeId) => 'member' | 'removed' | 'unknown',
 ): HandshakeRefusal | undefined {
   if (hello.versionMin > PROTOCOL_VERSION || hello.versionMax < PROTOCOL_VERSION_MIN) {
     const theirs = `${hello.versionMin} to ${hello.versionMax}`;
@@ -196,7 +196,7 @@ export function findRefusal(
     const reason = `the caller wants member ${idText(hello.to)}, this is member ${idText(self.id)}`;
     return { code: 'wrong-receiver', reason };
   }
-  const sender = standing(hello.from);
+  const sender = membership(hello.from);
   if (sender === 'removed') {
     const reason = `member ${idText(hello.from)} has been permanently removed from the cluster`;
     return { code: 'removed-sender', reason };

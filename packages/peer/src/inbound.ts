@@ -24,7 +24,7 @@ import { SnapshotReceiver } from './snapshot-receiver.ts';
 /** What the acceptor asks of the transport. */
 type InboundHost = {
   readonly env: PeerEnv;
-  standing(sender: NodeId): 'member' | 'removed' | 'unknown';
+  membership(sender: NodeId): 'member' | 'removed' | 'unknown';
   /** Registers an unknown sender from the same cluster. Returns false to refuse it. */
   addUnknownPeer(sender: NodeId, urls: readonly string[]): boolean;
   /** Called when a sender's message connection has been accepted. */
@@ -165,7 +165,7 @@ export class Inbound {
     }
     this.#settle(link);
     const refusal =
-      findRefusal(hello, env.self, () => this.#standing(hello)) ??
+      findRefusal(hello, env.self, () => this.#membership(hello)) ??
       this.#duplicateId(hello) ??
       this.#busy(hello);
     if (refusal) {
@@ -194,10 +194,10 @@ export class Inbound {
   }
 
   /** Accepts unknown senders, because a lagging member may have to catch up from one that was added since. */
-  #standing(hello: Hello): 'member' | 'removed' | 'unknown' {
+  #membership(hello: Hello): 'member' | 'removed' | 'unknown' {
     const { from, urls } = hello;
-    const standing = this.#host.standing(from);
-    if (standing !== 'unknown' || otherStore(hello, this.#host.env.self)) return standing;
+    const membership = this.#host.membership(from);
+    if (membership !== 'unknown' || otherStore(hello, this.#host.env.self)) return membership;
     return this.#host.addUnknownPeer(from, urls) ? 'member' : 'unknown';
   }
 

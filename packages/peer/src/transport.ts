@@ -79,7 +79,7 @@ export class TcpPeerTransport implements PeerTransport {
     };
     this.#inbound = new Inbound({
       env: this.#env,
-      standing: (sender) => {
+      membership: (sender) => {
         if (this.#cluster.removed.has(sender)) return 'removed';
         return this.#outbound.has(sender) ? 'member' : 'unknown';
       },

@@ -74,7 +74,7 @@ export type RegistryOptions = StoreOptions &
     readonly registrants?: Registrants | undefined;
     /** Names the user who makes a call, for the `changedBy` of an instance. */
     readonly identifyAuthor?: AuditOptions['identify'];
-    /** Writes instances, if `api` has the layers that inspect direct writes. It enters below them. */
+    /** Writes instances, if `api` has the interceptors that inspect direct writes. It enters below them. */
     readonly writeApi?: EtcdApi;
     /** Calls with the server's own permissions, if `api` cannot do that with `internal`. */
     readonly ownApi?: EtcdApi;

@@ -119,6 +119,7 @@ export {
 } from './routing/shares.ts';
 export { ORDINARY, type Subset } from './routing/subset.ts';
 export { ListSource } from './source/list-source.ts';
+export { CONFIRMATION_MS, type Confirm, getLeaseMs, toConfirmedName } from './source/liveness.ts';
 export {
   createProbe,
   type Dial,
@@ -130,7 +131,6 @@ export {
 export { type RegisteredProtocol, RegisteredProtocols } from './source/registered-protocols.ts';
 export { PROBE_INTERVAL_MS, RetainingSource } from './source/retaining-source.ts';
 export { type InstanceSource, isRevoked, type SourceChange } from './source/source.ts';
-export { CONFIRMATION_MS, type Confirm, getLeaseMs, toConfirmedName } from './source/standing.ts';
 export { isSuccessor } from './source/successors.ts';
 export {
   type Condition,

@@ -1,4 +1,3 @@
-export { type ActStore, performAct } from './acts.ts';
 export { toCancelError, withAdvice } from './errors.ts';
 export {
   implicitLeaseId,
@@ -9,5 +8,6 @@ export {
   revokeUnused,
   underImplicitLease,
 } from './implicit-leases.ts';
+export { type LeaseTxnStore, performLeaseTxn } from './lease-txn.ts';
 export { SCAN_LIMITS, type ScanLimits, type ScanSlice, type ScanTotals, scan, startingOver } from './scan.ts';
 export { StoreContext, type StoreOptions } from './store-context.ts';

@@ -20,6 +20,18 @@ const RULES: readonly (readonly [pattern: RegExp, advice: string])[] = [
   [/\bsupplement(s|ed)?\b/gi, 'say "overlay"'],
   [/\b(surveys|ask others)\b/gi, 'say "peer queries"'],
   [/\b(witness(es)?|testimony|accus(e[sdr]?|ing))\b/gi, 'say "sample" or "evidence"'],
+  [/\bcensus\b/gi, 'say "list of readers"'],
+  [/\bdut(y|ies)\b/gi, 'say "desired state"'],
+  [/\bprobation\b/gi, 'say "unproven"'],
+  [/\bstandings?\b/gi, 'say "status", "liveness" or "membership"'],
+  [/\bailments?\b/gi, 'say "health failure"'],
+  [/\b(an|one|perform|plan) act\b|\bact (request|result)\b/gi, 'say "lease transaction"'],
+  [/\b(take|a) turn\b/gi, 'say "lock", or "first in the queue"'],
+  [/\blayers? around\b/gi, 'say "interceptor", because layers are those of configurations'],
+  [
+    /\b(re ?trial|trial (calls?|requests?))\b/gi,
+    'say "recovery call", because trials are those of configurations',
+  ],
   [/#look\(/g, 'name what the method does, such as "evaluate"'],
   [
     /(\/\*\*[\s*]+|\/\/ )(Of|Whose|Whom|Who|Whoever|Told|So (many|much|long))\b/g,
@@ -42,6 +54,22 @@ test('product code has no retired words and no comments without a subject', () =
   const checked = files.filter(isProduct);
   assert.ok(checked.length > 0);
   const wrong = checked.flatMap((path) => problemsIn(read(path)).map((problem) => `${path}:${problem}`));
+  assert.deepEqual(wrong, []);
+});
+
+/** These words have their one meaning elsewhere in the product. */
+const RESERVED: readonly (readonly [folder: RegExp, pattern: RegExp, advice: string])[] = [
+  [/^packages\/configs\//, /cohort/i, 'say "reader group", because cohorts are those of visitors'],
+  [/^packages\/disk\//, /layer/i, 'say "write set"'],
+  [/^packages\/(disk|kv|member)\//, /\btags?\b|(?<!'flushed)Tags?\b/, 'say "applied index"'],
+];
+
+test('no package gives a second meaning to a word of the glossary', () => {
+  const wrong = RESERVED.flatMap(([folder, pattern, advice]) =>
+    files
+      .filter((path) => isProduct(path) && folder.test(path) && pattern.test(read(path)))
+      .map((path) => `${path} ${advice}`),
+  );
   assert.deepEqual(wrong, []);
 });
 

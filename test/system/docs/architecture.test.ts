@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { Session } from 'node:inspector/promises';
 import { after, type TestContext, test } from 'node:test';
-import type { LayerParts } from '../../../packages/daemon/src/layers.ts';
+import type { InterceptorParts } from '../../../packages/daemon/src/interceptors.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { freePorts } from '../../support/ports.ts';
 
@@ -23,7 +23,7 @@ const { openStorage } = await import('../../../apps/server/src/compose/storage.t
 const { readCommandLine } = await import('../../../apps/server/src/config/command-line.ts');
 const { buildConfig } = await import('../../../apps/server/src/config/config.ts');
 const { ManualClock } = await import('@muster/base/testing');
-const { listLayers } = await import('../../../packages/daemon/src/layers.ts');
+const { listInterceptors } = await import('../../../packages/daemon/src/interceptors.ts');
 const { createLogger } = await import('../../../packages/daemon/src/logger.ts');
 const { ServiceProxy } = await import('../../../packages/proxy/src/index.ts');
 const { connect } = await import('@muster/sdk');
@@ -212,12 +212,12 @@ test('every file and folder that the page names exists', () => {
   );
 });
 
-test('the page shows the layers around EtcdApi in their order', () => {
-  const section = SECTIONS.find((text) => text.startsWith('The layers around')) ?? '';
+test('the page shows the interceptors around EtcdApi in their order', () => {
+  const section = SECTIONS.find((text) => text.startsWith('The interceptors around')) ?? '';
   const shown = [...section.matchAll(/^\| ([a-z ]+) \| `/gm)].map(([, name]) => name);
-  const parts: Partial<LayerParts> = { clock: new ManualClock() };
-  // Only stacking the layers needs the other parts.
-  const listed = listLayers(parts as LayerParts).map(({ name }) => name);
+  const parts: Partial<InterceptorParts> = { clock: new ManualClock() };
+  // Only stacking the interceptors needs the other parts.
+  const listed = listInterceptors(parts as InterceptorParts).map(({ name }) => name);
   assert.deepEqual(shown, listed);
 });
 

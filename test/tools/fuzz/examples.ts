@@ -46,8 +46,8 @@ export function command(prng: Prng): Command {
     { type: 'deleteRange', deleteRange: { key, rangeEnd: value } },
     { type: 'txn', txn: txn(prng, 2) },
     {
-      type: 'act',
-      act: {
+      type: 'leaseTxn',
+      leaseTxn: {
         compare: txn(prng, 0).compare,
         grant: { id, ttlSeconds: prng.int(-1, 2 ** 31) },
         writes: [{ type: 'put', put: { key, value, lease: id } }],

@@ -173,14 +173,14 @@ export const CALL_BUGS = [
   bug(
     'open-port-is-a-sign',
     'stranger',
-    'services/src/source/standing.ts',
+    'services/src/source/liveness.ts',
     'if (isConfirmed) this.#onConfirmed();',
     'if (true) this.#onConfirmed();',
   ),
   bug(
     'confirmation-outlasts-its-connection',
     'stranger',
-    'services/src/source/standing.ts',
+    'services/src/source/liveness.ts',
     'if (wasValid) this.#await();',
     '',
   ),
@@ -320,7 +320,7 @@ export const CALL_BUGS = [
     'instance-is-ejected-once',
     'unbounded',
     'calls/src/pick/ejection.ts',
-    'FIRST_EJECTION_MS : RETRIAL_MS',
+    'FIRST_EJECTION_MS : RECHECK_MS',
     'FIRST_EJECTION_MS : 0',
   ),
   bug(

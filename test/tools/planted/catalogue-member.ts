@@ -20,9 +20,9 @@ export const MEMBER: readonly Planted[] = [
       {
         file: APPLY_LOOP,
         find: '    commitAt(member.engine, member.machine, meta);\n',
-        // The engine refuses a tag that goes back, which would end a member that replays the batch in smaller ones.
+        // The engine refuses an applied index that goes back, which would end a member that replays the batch in smaller ones.
         replace:
-          "    member.engine.put('meta', RAFT_META_KEY, encodeRaftMeta(before));\n    member.machine.flushMeta();\n    member.engine.commit(Math.max(meta.index, member.engine.flushedTag));\n",
+          "    member.engine.put('meta', RAFT_META_KEY, encodeRaftMeta(before));\n    member.machine.flushMeta();\n    member.engine.commit(Math.max(meta.index, member.engine.flushedIndex));\n",
       },
     ],
     oracle: ['store-hash', 'linearizability', 'durability'],
@@ -117,12 +117,12 @@ export const MEMBER: readonly Planted[] = [
     edits: [
       {
         file: 'packages/member/src/replication/log-compaction.ts',
-        find: 'const flushed = engine.flushedTag;',
-        replace: 'const flushed = Math.max(engine.flushedTag, log.lastIndex - 1);',
+        find: 'const flushed = engine.flushedIndex;',
+        replace: 'const flushed = Math.max(engine.flushedIndex, log.lastIndex - 1);',
       },
       {
         file: 'packages/member/src/replication/log-compaction.ts',
-        find: ' || index > engine.flushedTag',
+        find: ' || index > engine.flushedIndex',
         replace: '',
       },
     ],

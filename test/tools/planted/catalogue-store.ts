@@ -69,7 +69,7 @@ export const STORE: readonly Planted[] = [
         replace: 'createRevision: head?.createRevision ?? this.main,',
       },
     ],
-    // The workload of acts may notice first, by a lease that outlives its key.
+    // The workload of lease transactions may notice first, by a lease that outlives its key.
     oracle: ['linearizability', 'lease'],
   },
   {

@@ -1,6 +1,6 @@
-import { ACTS } from './catalogue-acts.ts';
 import { DISK } from './catalogue-disk.ts';
 import { ELECTIONS } from './catalogue-elections.ts';
+import { LEASE_TXNS } from './catalogue-lease-txns.ts';
 import { LEASES } from './catalogue-leases.ts';
 import { MEMBER } from './catalogue-member.ts';
 import { MEMBERSHIP } from './catalogue-membership.ts';
@@ -21,7 +21,7 @@ export const CATALOGUE: readonly Planted[] = [
   ...MEMBER,
   ...LEASES,
   ...STORE,
-  ...ACTS,
+  ...LEASE_TXNS,
   ...WATCH,
   ...DISK,
 ];

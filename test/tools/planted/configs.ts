@@ -36,7 +36,7 @@ export const CONFIG_BUGS = [
   bug(
     'a-crash-passes-for-leaving',
     'harm',
-    'readers/standing.ts',
+    'readers/status.ts',
     "presence === 'left';",
     "presence !== 'connected';",
   ),
@@ -51,7 +51,7 @@ export const CONFIG_BUGS = [
     id: 'a-dropped-reader-has-crashed',
     invariant: 'blameless' as Invariant,
     edits: [
-      edit('rollouts/losses.ts', "if (progress.state !== 'trial') return census;", 'return census;'),
+      edit('rollouts/losses.ts', "if (progress.state !== 'trial') return readerList;", 'return readerList;'),
       edit('rollouts/losses.ts', 'silenceMs >= lostMs', 'true'),
     ],
   },
@@ -68,8 +68,8 @@ export const CONFIG_BUGS = [
     'a-silent-member-has-no-readers',
     'confirmed',
     'rollouts/driver.ts',
-    'omitCutOff(change.progress, census)',
-    'omitCutOff(change.progress, { ...census, unknown: [] })',
+    'omitCutOff(change.progress, readerList)',
+    'omitCutOff(change.progress, { ...readerList, unknown: [] })',
   ),
   bug(
     'returning-readers-are-overlooked',

@@ -137,7 +137,7 @@ export const SUPERVISOR_BUGS = [
     'trial-is-cached',
     'promoted',
     READER,
-    'if (!isOnProbation) this.history.noteWorking(this.#omitWithdrawn(values));',
+    'if (!isUnproven) this.history.noteWorking(this.#omitWithdrawn(values));',
     'this.history.noteWorking(this.#omitWithdrawn(values));',
   ),
   bug('start-takes-a-trial-value', 'promoted', 'configs/entry.ts', 'if (value.isTrial) return;', ''),

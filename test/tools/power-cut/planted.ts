@@ -49,7 +49,7 @@ export const OWN_BUGS: readonly Bug[] = [
         find: '  filter: KeyFilter,\n): Promise<void> {\n',
         replace:
           '  filter: KeyFilter,\n): Promise<void> {\n' +
-          '  await inTransaction(environment, () => putTag(environment, layer.tag as number));\n',
+          '  await inTransaction(environment, () => putAppliedIndex(environment, writeSet.appliedIndex as number));\n',
       },
     ],
   },

@@ -95,8 +95,8 @@ function recoverMember(directory: DataDir, request: RecoveryRequest): Promise<Re
     const machine = new StateMachine(engine, { minLeaseTtlSeconds: 1 });
     const raftMeta = engine.get('meta', RAFT_META_KEY);
     const storedIndex = raftMeta === undefined ? 0 : decodeRaftMeta(raftMeta).index;
-    if (storedIndex !== engine.flushedTag)
-      throw new Error(`LMDB's tag is ${engine.flushedTag}, its applied index ${storedIndex}`);
+    if (storedIndex !== engine.flushedIndex)
+      throw new Error(`LMDB's flushed index is ${engine.flushedIndex}, its applied index ${storedIndex}`);
     const stored = { index: storedIndex, hash: machine.storeHash() };
     const initialMembers = request.founders.map(memberInfo);
     const start = openRaftState({ engine, walContents: contents, initialMembers }, machine);
@@ -191,11 +191,11 @@ async function goOn(directory: DataDir, before: Recovered): Promise<void> {
     const last = contents.entries.at(-1)?.index;
     if (hasLog && last !== entry.index)
       throw new Error(`written after the cut: entry ${entry.index}; the log ends at ${last}`);
-    if (engine.flushedTag < before.stored.index) throw new Error('LMDB went back');
+    if (engine.flushedIndex < before.stored.index) throw new Error('LMDB went back');
     const machine = new StateMachine(engine, { minLeaseTtlSeconds: 1 });
     // What the cut interrupted, too.
     while (machine.compactionPending) machine.compactStep();
-    if (engine.flushedTag === before.applied.index && machine.storeHash() !== before.applied.hash)
-      throw new Error(`at index ${engine.flushedTag} the state is another one after another start`);
+    if (engine.flushedIndex === before.applied.index && machine.storeHash() !== before.applied.hash)
+      throw new Error(`at index ${engine.flushedIndex} the state is another one after another start`);
   });
 }

@@ -33,8 +33,8 @@ export class SimEngine extends MemoryEngine {
     this.#timer = false;
   }
 
-  override commit(tag: number): void {
-    super.commit(tag);
+  override commit(appliedIndex: number): void {
+    super.commit(appliedIndex);
     if (this.#timer || !this.#process) return;
     this.#timer = true;
     this.#process.schedule((this.#prng as Prng).int(1, this.#flushMs), () => {
@@ -87,8 +87,8 @@ export class SimSnapshots implements SnapshotStore {
   create(done: Parameters<SnapshotStore['create']>[0]): void {
     this.#engine.flush((error) => {
       if (error) return done(error, undefined as never);
-      const { bytes, tag, raftMeta } = encodeSnapshot(this.#engine);
-      const name = `${String(tag).padStart(16, '0')}.snap`;
+      const { bytes, appliedIndex, raftMeta } = encodeSnapshot(this.#engine);
+      const name = `${String(appliedIndex).padStart(16, '0')}.snap`;
       this.#write(name, bytes).then(
         () => this.#process.run(() => done(undefined, { name, raftMeta })),
         (problem: Error) => this.#process.run(() => done(problem, undefined as never)),
@@ -152,9 +152,13 @@ export class SimSnapshots implements SnapshotStore {
   }
 }
 
-function encodeSnapshot(engine: MemoryEngine): { bytes: Uint8Array; tag: number; raftMeta: Uint8Array } {
+function encodeSnapshot(engine: MemoryEngine): {
+  bytes: Uint8Array;
+  appliedIndex: number;
+  raftMeta: Uint8Array;
+} {
   const copy = engine.crashCopy();
-  const header = encodeSnapshotHeader(copy.flushedTag);
+  const header = encodeSnapshotHeader(copy.flushedIndex);
   const blocks = new BlockWriter(header);
   const parts: Uint8Array[] = [header];
   for (const [number, table] of TABLES.entries()) {
@@ -165,7 +169,7 @@ function encodeSnapshot(engine: MemoryEngine): { bytes: Uint8Array; tag: number;
   }
   parts.push(Buffer.from(blocks.take()), blocks.end());
   const raftMeta = copy.get('meta', RAFT_META_KEY) as Uint8Array;
-  return { bytes: Buffer.concat(parts), tag: copy.flushedTag, raftMeta };
+  return { bytes: Buffer.concat(parts), appliedIndex: copy.flushedIndex, raftMeta };
 }
 
 function decodeSnapshot(name: string, bytes: Uint8Array): MemoryEngine {
@@ -175,6 +179,6 @@ function decodeSnapshot(name: string, bytes: Uint8Array): MemoryEngine {
   parser.finish();
   const engine = new MemoryEngine();
   for (const { table, key, value } of records) engine.put(TABLES[table] as Table, key, value);
-  engine.commit(parser.tag);
+  engine.commit(parser.appliedIndex);
   return engine;
 }

@@ -4,6 +4,7 @@ import type { CallList } from '@muster/contract';
 import { send } from '@muster/sdk/admin';
 import { instanceIdentity } from '@muster/services';
 import {
+  type ChangeLock,
   type ConfigSpec,
   type ConfigSubscription,
   DEADLINES,
@@ -19,9 +20,9 @@ import {
   type ServiceEdge,
   type ServiceSpec,
   type SupervisorRegistry,
-  type Turn,
 } from '@muster/supervisor';
 import type { Access, SharedClient } from './agent.ts';
+import { RegistryChangeLock } from './change-lock.ts';
 import { ConfigCache, findSlot } from './config-cache.ts';
 import { ConfigDelivery, checkValues } from './config-delivery.ts';
 import { listMissingNames, SdkConfigSubscription } from './config-subscription.ts';
@@ -32,7 +33,6 @@ import { ProgramProbe } from './probe.ts';
 import { ProcessGroup, type Streams } from './program.ts';
 import { readProgress, rollBack } from './rollouts.ts';
 import { MachinePorts } from './sockets.ts';
-import { LockTurn } from './turn.ts';
 
 /** An id has at most 128 characters, of which its random part takes nine. */
 const NAME_CHARS_IN_ID = 119;
@@ -182,8 +182,8 @@ class SdkRegistry implements SupervisorRegistry {
     return new SdkConfigSubscription(this.getAccess(spec).agent, spec, entry, { ...following, onTake });
   }
 
-  takeTurn(spec: ServiceSpec): Turn {
-    return new LockTurn(this.getAccess(spec).agent, spec);
+  requestChangeLock(spec: ServiceSpec): ChangeLock {
+    return new RegistryChangeLock(this.getAccess(spec).agent, spec);
   }
 
   #sayOnce(line: string): void {

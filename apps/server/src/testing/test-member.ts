@@ -156,14 +156,14 @@ export class TestMember {
         });
       }
     };
-    const { txn, act } = api;
+    const { txn, leaseTxn } = api;
     api.txn = async (request, options) => {
       check(request.success, options);
       return txn(request, options);
     };
-    api.act = async (request, options) => {
+    api.leaseTxn = async (request, options) => {
       check(request.writes, options);
-      return act(request, options);
+      return leaseTxn(request, options);
     };
   }
 

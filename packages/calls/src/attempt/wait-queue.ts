@@ -50,7 +50,7 @@ export class WaitingCalls {
   #leftAtMs = Number.NEGATIVE_INFINITY;
   #outage: { readonly sinceMs: number; readonly seenAtMs: number } | undefined;
   #mayAllRetry = false;
-  #isTurnScheduled = false;
+  #isRetryScheduled = false;
 
   constructor(clock: CallClock) {
     this.#clock = clock;
@@ -115,7 +115,7 @@ export class WaitingCalls {
       this.#clock.cancel(timer);
       offAbort?.();
     });
-    this.#scheduleTurn();
+    this.#scheduleRetry();
   }
 
   /** Returns whether the waiter was still in the queue. */
@@ -139,20 +139,20 @@ export class WaitingCalls {
     return Math.max(0, Math.ceil(endMs - nowMs));
   }
 
-  #scheduleTurn(): void {
-    if (this.#isTurnScheduled || this.#waiting.size === 0) return;
+  #scheduleRetry(): void {
+    if (this.#isRetryScheduled || this.#waiting.size === 0) return;
 
-    this.#isTurnScheduled = true;
-    this.#clock.schedule(RETRY_EVERY_MS, () => this.#takeTurn());
+    this.#isRetryScheduled = true;
+    this.#clock.schedule(RETRY_EVERY_MS, () => this.#retryNext());
   }
 
-  #takeTurn(): void {
+  #retryNext(): void {
     const due = this.#mayAllRetry || !this.isOpen ? [...this.#waiting.keys()] : [this.#head];
     this.#mayAllRetry = false;
-    this.#isTurnScheduled = false;
+    this.#isRetryScheduled = false;
 
     for (const waiter of due) if (waiter) this.#resume(waiter);
-    this.#scheduleTurn();
+    this.#scheduleRetry();
   }
 
   #resume(waiter: Waiter): void {

@@ -7,7 +7,7 @@ import { fc } from '../../../../test/support/fast-check.ts';
 import { RetryBudget } from '../attempt/retry-budget.ts';
 import { Operation } from '../route/operation.ts';
 import { Balancer } from './balancer.ts';
-import { FIRST_EJECTION_MS, RETRIAL_MS } from './ejection.ts';
+import { FIRST_EJECTION_MS, RECHECK_MS } from './ejection.ts';
 import { CONSECUTIVE_FAILURES } from './outlier-detection.ts';
 import type { Target } from './target.ts';
 
@@ -242,7 +242,7 @@ test('a balancer leaves out at once whoever cannot be reached, and after failure
   assert.equal(Object.keys(spread(view)).length, 4);
   // The instance fails again after its ejection, and is ejected again.
   hear(findTarget(view, 'i-0'), 'unreachable');
-  clock.advance(RETRIAL_MS - 1);
+  clock.advance(RECHECK_MS - 1);
   assert.equal(spread(view)['i-0'], undefined);
 });
 

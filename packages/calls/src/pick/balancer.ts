@@ -12,7 +12,7 @@ import {
   type Subset,
 } from '@muster/services';
 import type { RequestKind } from '../route/operation.ts';
-import { listStandIns, orderForRetry, Trials } from './failover.ts';
+import { listStandIns, orderForRetry, RecoveryCalls } from './failover.ts';
 import { FailureLog } from './failure-log.ts';
 import { pickLeastLoaded } from './least-loaded.ts';
 import { type AttemptResult, ERROR_RATE, isConnectFailure } from './outlier-detection.ts';
@@ -109,7 +109,7 @@ export class Balancer {
   readonly #targets = new Map<string, Target>();
   readonly #byHash = new Map<number, Target>();
   readonly #remote = new Set<Target>();
-  readonly #trials = new Trials();
+  readonly #recoveryCalls = new RecoveryCalls();
   /** The headers of a response tell nothing about its body, so each of the two has its own log. */
   readonly #failures = { head: new FailureLog(), body: new FailureLog() };
   readonly #levels = new WeakMap<Subset, Levels>();
@@ -204,10 +204,10 @@ export class Balancer {
     if (mayCompare && first.errorRate(nowMs, kind) > 0)
       return this.#compare(first, subset, affinity, kind, nowMs);
 
-    // An instance that is down is replaced from a wider subset, except for a trial of whether it has recovered.
+    // An instance that is down is replaced from a wider subset, except for a call that shows whether it has recovered.
     const target = isDown ? this.#widen(first, subset, affinity, nowMs) : first;
     const replacesEjected = target !== first && !first.isRemote && first.isEjected(nowMs);
-    if (replacesEjected && this.#trials.admit(first, nowMs)) return this.#try(first);
+    if (replacesEjected && this.#recoveryCalls.admit(first, nowMs)) return this.#try(first);
     if (this.#remote.size === 0) return target;
 
     // Another cluster takes the call only if that has found no replacement.
@@ -220,7 +220,7 @@ export class Balancer {
     if (!chosen.isRemote && priorities.hasLocal) return undefined;
 
     const ejected = priorities.pickEjected(!chosen.isRemote, this.#options.prng);
-    return ejected && this.#trials.admit(ejected, nowMs) ? this.#try(ejected) : undefined;
+    return ejected && this.#recoveryCalls.admit(ejected, nowMs) ? this.#try(ejected) : undefined;
   }
 
   #try(target: Target): Target {

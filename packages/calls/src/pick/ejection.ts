@@ -6,7 +6,7 @@ export const FIRST_EJECTION_MS = 2 * REGISTRATION_TTL_MS;
  * An instance that keeps failing, hanging or being slow is tried again after this time at the latest. So however long that has gone on,
  * the instance has had a call within `FIRST_EJECTION_MS` of its recovery.
  */
-export const RETRIAL_MS = 25_000;
+export const RECHECK_MS = 25_000;
 
 /** Says for how long an instance is left out. `OutlierDetector` begins and ends an ejection, and `PrioritySet` acts on it. */
 export class Ejection {
@@ -35,7 +35,7 @@ export class Ejection {
     this.reason = reason;
     this.isByRate = isByRate;
     this.sinceMs = nowMs;
-    this.untilMs = nowMs + (this.count === 0 ? FIRST_EJECTION_MS : RETRIAL_MS);
+    this.untilMs = nowMs + (this.count === 0 ? FIRST_EJECTION_MS : RECHECK_MS);
     this.count++;
     return true;
   }

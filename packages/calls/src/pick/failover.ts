@@ -4,8 +4,8 @@ import type { Target } from './target.ts';
 
 /** After a request has tried this many remote instances, the link to them may be cut, so even local instances that are not serving come first. */
 export const REMOTE_TRIES = 2;
-/** Trials are `pauseMs` apart. A trial can lose a call unless the instance's port was closed, so such trials are also `calls` calls apart. */
-const TRIAL = { pauseMs: 2_000, calls: 20 } as const;
+/** Recovery calls are `pauseMs` apart. One can fail unless the instance's port was closed, so such calls are also `calls` calls apart. */
+const RECOVERY = { pauseMs: 2_000, calls: 20 } as const;
 
 const CALLABLE = PRIORITIES.filter((priority) => priority !== 'unconfirmed');
 const REMOTE = CALLABLE.filter((priority) => priority.startsWith('remote'));
@@ -24,19 +24,19 @@ export function orderForRetry(
   return tried.filter(({ isRemote }) => isRemote).length < REMOTE_TRIES ? CALLABLE : LOCAL_FIRST;
 }
 
-/** As in a half-open circuit breaker, single trial calls find out sooner that all calls can return to a cluster or a version. */
-export class Trials {
+/** As in a half-open circuit breaker, single recovery calls find out sooner that all calls can return to a cluster or a version. */
+export class RecoveryCalls {
   #calls = 0;
   #nextMs = 0;
 
   /** Counts a call that has failed over, and returns whether it is to try the ejected instance instead. */
   admit({ instance, detector }: Target, nowMs: number): boolean {
     this.#calls++;
-    const isAffordable = this.#calls > TRIAL.calls || detector.lastFailure === 'refused';
+    const isAffordable = this.#calls > RECOVERY.calls || detector.lastFailure === 'refused';
     if (!isAffordable || nowMs < this.#nextMs || !isServing(instance)) return false;
 
     this.#calls = 0;
-    this.#nextMs = nowMs + TRIAL.pauseMs;
+    this.#nextMs = nowMs + RECOVERY.pauseMs;
     return true;
   }
 }

@@ -1,4 +1,4 @@
-import { RETRIAL_MS } from './ejection.ts';
+import { RECHECK_MS } from './ejection.ts';
 
 /** The time constant with which a measured latency decays. */
 export const LATENCY_DECAY_MS = 10_000;
@@ -20,7 +20,7 @@ export class Latency {
   /** Returns how much the last latency still counts, from 1 to 0. */
   fade(nowMs: number): number {
     const ageMs = nowMs - this.#measuredAtMs;
-    return ageMs > RETRIAL_MS ? 0 : Math.exp(-ageMs / LATENCY_DECAY_MS);
+    return ageMs > RECHECK_MS ? 0 : Math.exp(-ageMs / LATENCY_DECAY_MS);
   }
 
   /** Whether `averageMs` rests on more than the first request. */

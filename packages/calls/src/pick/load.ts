@@ -1,14 +1,14 @@
 import { assert } from '@muster/base';
 import { mayOverlap, mergeKinds, type RequestKind } from '../route/operation.ts';
-import { RETRIAL_MS } from './ejection.ts';
+import { RECHECK_MS } from './ejection.ts';
 
 /** A request counts as long, like a stream or a long poll, if the instance first answers a request that was sent this much later. */
 const LONG = { leastMs: 10, latencies: 8 } as const;
 /**
  * An instance is stalled if it has left `requests` requests without a response, which span `ms` and `latencies` times its latency. A
- * stalled instance gets a trial request after `trialMs`, and further trial requests after pauses that double up to `RETRIAL_MS`.
+ * stalled instance gets a single request after `recheckMs`, and further ones after pauses that double up to `RECHECK_MS`.
  */
-const STALL = { requests: 3, ms: 250, latencies: 4, trialMs: 1_000 } as const;
+const STALL = { requests: 3, ms: 250, latencies: 4, recheckMs: 1_000 } as const;
 
 /** The requests that this client has in flight at one instance. */
 export class Load {
@@ -75,7 +75,7 @@ export class Load {
     if (queued.length === 0) return 0;
 
     const pauseMs = getLongMs(latencyMs) + LONG.latencies * (this.#lastAskedMs - (queued[0] as number));
-    return nowMs - this.#lastAskedMs > Math.min(pauseMs, RETRIAL_MS) ? 0 : queued.length;
+    return nowMs - this.#lastAskedMs > Math.min(pauseMs, RECHECK_MS) ? 0 : queued.length;
   }
 
   /** Takes the requests that still wait for merely slow, which ends a stall. */
@@ -87,8 +87,8 @@ export class Load {
   isStalled(nowMs: number, kind: RequestKind | undefined, latencyMs: number, isOnTrial: boolean): boolean {
     if (this.inFlight === 0 || this.#unanswered < (isOnTrial ? 1 : STALL.requests)) return false;
     // The requests may be long polls, which only a further request can show.
-    const pauseMs = STALL.trialMs + this.#lastAskedMs - this.#firstAskedMs;
-    if (nowMs - this.#lastAskedMs > Math.min(pauseMs, RETRIAL_MS)) return false;
+    const pauseMs = STALL.recheckMs + this.#lastAskedMs - this.#firstAskedMs;
+    if (nowMs - this.#lastAskedMs > Math.min(pauseMs, RECHECK_MS)) return false;
 
     const patienceMs = Math.max(STALL.ms, STALL.latencies * latencyMs);
     const isOverdue = this.#lastAskedMs - this.#firstAskedMs >= patienceMs;

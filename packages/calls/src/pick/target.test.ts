@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { KnownInstance } from '@muster/services';
-import { Ejection, FIRST_EJECTION_MS, RETRIAL_MS } from './ejection.ts';
+import { Ejection, FIRST_EJECTION_MS, RECHECK_MS } from './ejection.ts';
 import { Latency } from './latency.ts';
 import { Load } from './load.ts';
 import { Target } from './target.ts';
@@ -46,7 +46,7 @@ test('further ejections do not grow, are not prolonged, and start over after a r
     return ejection.untilMs - nowMs;
   };
 
-  assert.deepEqual(Array.from({ length: 3 }, ejectAgain), [FIRST_EJECTION_MS, RETRIAL_MS, RETRIAL_MS]);
+  assert.deepEqual(Array.from({ length: 3 }, ejectAgain), [FIRST_EJECTION_MS, RECHECK_MS, RECHECK_MS]);
 
   ejection.reset();
   assert.equal(ejectAgain(), FIRST_EJECTION_MS);

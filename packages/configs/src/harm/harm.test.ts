@@ -4,7 +4,7 @@ import type { Instance } from '@muster/contract';
 import { countPeers, rankInstances, toQuestion } from './choice.ts';
 import type { ServiceTrial } from './trial.ts';
 import { decide } from './verdict.ts';
-import { findAilments, measureCheckMs, noteVitals } from './vitals.ts';
+import { findHealthFailures, measureCheckMs, noteVitals } from './vitals.ts';
 
 const WELL = {
   service: 'orders',
@@ -37,7 +37,7 @@ function follow(rounds: readonly Fleet[], taking = 1): string[] {
   for (const [round, fleet] of rounds.entries()) {
     const trial = { ...TRIAL, taking: round < taking ? ['a'] : [] };
     vitals = noteVitals(vitals, trial, toInstances(fleet));
-    kinds = findAilments(vitals, trial, toInstances(fleet)).map(({ kind }) => kind);
+    kinds = findHealthFailures(vitals, trial, toInstances(fleet)).map(({ kind }) => kind);
   }
   return kinds;
 }

@@ -8,7 +8,7 @@ import type { StoreContext } from '@muster/store-access';
 import { countPeers, rankInstances, toQuestion } from './choice.ts';
 import type { RankedInstance, ServiceTrial, TrialEvaluator, TrialVerdict } from './trial.ts';
 import { decide } from './verdict.ts';
-import { type Ailment, findAilments, measureCheckMs, noteVitals, type Vitals } from './vitals.ts';
+import { findHealthFailures, type HealthFailure, measureCheckMs, noteVitals, type Vitals } from './vitals.ts';
 
 /** Instances are ranked by their calls in this time. */
 const RECENT_MS = 30_000;
@@ -59,7 +59,7 @@ export class Harm implements TrialEvaluator {
       findings,
       isStale,
       peers: countPeers(trial, all),
-      ailment: await this.#confirm(findAilments(vitals, trial, all), question),
+      healthFailure: await this.#confirm(findHealthFailures(vitals, trial, all), question),
       checkMs: measureCheckMs(all.filter(({ id }) => onTrial.has(id))),
     });
     if (verdict.verdict === 'fine') await inquiry.gather({ ...question, hasPassed: true });
@@ -74,14 +74,17 @@ export class Harm implements TrialEvaluator {
   }
 
   /** Only the events tell an instance that has expired from one that has been deregistered. */
-  async #confirm(ailments: readonly Ailment[], question: EvidenceQuestion): Promise<Ailment | undefined> {
-    const evident = ailments.find(({ kind }) => kind !== 'gone');
-    if (evident || ailments.length === 0) return evident;
+  async #confirm(
+    healthFailures: readonly HealthFailure[],
+    question: EvidenceQuestion,
+  ): Promise<HealthFailure | undefined> {
+    const evident = healthFailures.find(({ kind }) => kind !== 'gone');
+    if (evident || healthFailures.length === 0) return evident;
 
     const sinceMs = this.#registry.inquiry.observations.find(question)?.past?.sinceMs ?? 0;
     const query = { ns: question.ns, service: question.service, type: ['expired'], sinceMs } as const;
     const answer = await this.#call((...own) => this.#registry.listEvents(query, ...own));
-    return ailments.find(({ id }) => answer?.result.events.some(({ instance }) => instance === id));
+    return healthFailures.find(({ id }) => answer?.result.events.some(({ instance }) => instance === id));
   }
 
   /** Instances of other clusters have configurations of their own. */

@@ -14,14 +14,14 @@ import {
 import { findMedian } from './choice.ts';
 import { measureReach } from './reach.ts';
 import type { ServiceTrial, TrialVerdict } from './trial.ts';
-import type { Ailment } from './vitals.ts';
+import type { HealthFailure } from './vitals.ts';
 
 /** Suspicious evidence prolongs a step by at most this time, and a service that has had no call for this long is idle. */
 const PROLONGED_MS = 10_000;
 /** Without calls, a step waits for the registry's health checks, but at most until it has lasted this long. */
 const CHECKS_MAX_MS = 60_000;
 
-const AILMENTS = {
+const HEALTH_FAILURES = {
   critical: 'has become critical',
   down: 'has gone down',
   restarted: 'has registered anew',
@@ -45,7 +45,7 @@ type TrialFacts = {
   /** The number of the service's other instances that serve. */
   readonly peers: number;
   /** An instance on trial that has fallen ill or has expired. */
-  readonly ailment?: Ailment | undefined;
+  readonly healthFailure?: HealthFailure | undefined;
   /** The time that the registry's checks need to find that an instance on trial has failed. */
   readonly checkMs?: number;
 };
@@ -73,8 +73,8 @@ function chooseFullest({ calls, overlapping }: Findings): SourceFindings {
 }
 
 function findVerdict(trial: ServiceTrial, facts: TrialFacts): Finding {
-  const { findings, ailment, checkMs = 0 } = facts;
-  if (ailment) return ['harm', `${ailment.id} ${AILMENTS[ailment.kind]}`];
+  const { findings, healthFailure, checkMs = 0 } = facts;
+  if (healthFailure) return ['harm', `${healthFailure.id} ${HEALTH_FAILURES[healthFailure.kind]}`];
 
   const who = nameInstances(trial.instances);
   const isLate = trial.overtimeMs >= PROLONGED_MS;

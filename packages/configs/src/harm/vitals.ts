@@ -17,7 +17,10 @@ export type Vitals = {
 };
 
 /** What has happened to an instance on trial. One that is `gone` may have expired, or left in good order. */
-export type Ailment = { readonly id: string; readonly kind: 'critical' | 'down' | 'restarted' | 'gone' };
+export type HealthFailure = {
+  readonly id: string;
+  readonly kind: 'critical' | 'down' | 'restarted' | 'gone';
+};
 
 const isIll = ({ health, status }: Instance) => health === 'critical' || status === 'down';
 
@@ -38,7 +41,11 @@ export function noteVitals(known: Vitals | undefined, trial: ServiceTrial, all: 
 }
 
 /** Lists the instances on trial that were well and no longer are. It lists none if half of the others have fared no better. */
-export function findAilments(vitals: Vitals, trial: ServiceTrial, all: readonly Instance[]): Ailment[] {
+export function findHealthFailures(
+  vitals: Vitals,
+  trial: ServiceTrial,
+  all: readonly Instance[],
+): HealthFailure[] {
   if (vitals.peers > 0 && countWellPeers(trial, all, vitals.revision) <= vitals.peers / 2) return [];
 
   const instances = new Map(all.map((instance) => [instance.id, instance]));
@@ -52,7 +59,7 @@ export function findAilments(vitals: Vitals, trial: ServiceTrial, all: readonly 
 function diagnose(
   instance: Instance | undefined,
   registration: number | undefined,
-): Ailment['kind'] | undefined {
+): HealthFailure['kind'] | undefined {
   if (!instance) return 'gone';
   if (instance.status === 'draining' || instance.status === 'maintenance') return undefined;
   if (instance.health === 'critical') return 'critical';

@@ -1,4 +1,4 @@
-/** The layer around `EtcdApi` that refuses a client's write of a configuration's key, whichever protocol it comes by. */
+/** The interceptor around `EtcdApi` that refuses a client's write of a configuration's key, whichever protocol it comes by. */
 import { binaryString, compareBytes, equalBytes, toSpan } from '@muster/base';
 import { CONFIG_PREFIX, describeCopy, GrpcCode, KvError, unless } from '@muster/contract';
 import type { EtcdApi, EtcdCallOptions, RequestOp, TxnRequest } from '@muster/kv';

@@ -116,7 +116,7 @@ export const isOnTrial = (progress: ChangeProgress, readerId: string) =>
   progress.state === 'trial' && isNamed(progress, readerId);
 
 /** Orders open changes. A reader deals only with the first that alters its value. `order` rises with each change. */
-export function compareTurns(
+export function compareQueueOrder(
   a: { readonly progress: ChangeProgress; readonly order: number },
   b: { readonly progress: ChangeProgress; readonly order: number },
 ): number {

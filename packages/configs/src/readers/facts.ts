@@ -43,7 +43,7 @@ export type ReaderFacts = {
 };
 
 /** The reports of all servers, in which each subscription occurs once. */
-export type Census = {
+export type ReaderList = {
   readonly readers: readonly ReaderFacts[];
   /** The servers that did not report, or had not yet seen the revision that was asked about. */
   readonly unknown: readonly string[];

@@ -14,14 +14,14 @@ import type { Value } from '../store/merged-values.ts';
 import type { StoreParts } from '../store/parts.ts';
 import type { ConfigQueries } from '../store/queries.ts';
 import { admitReader } from './admission.ts';
-import { HIDDEN_REASON, type ReaderRow } from './census.ts';
 import { Follower, type FollowerDeps, type FollowerSink, type FollowRequest } from './follower.ts';
 import { Guards } from './guards.ts';
 import type { Readers } from './readers.ts';
+import { HIDDEN_REASON, type ReaderRow } from './reports.ts';
 import type { SecretReads } from './secret-reads.ts';
 import { SharedReads } from './shared-reads.ts';
 import type { MergedValue } from './source.ts';
-import { countReaders, describeReader, hasLeft } from './standing.ts';
+import { countReaders, describeReader, hasLeft } from './status.ts';
 import type { Instruction } from './subscription.ts';
 import type { TableSource } from './table-source.ts';
 import { createTag, identifySelection, parseTag } from './tag.ts';
@@ -175,9 +175,9 @@ export class Following {
       rollout: table.findOpen(id)?.id,
       revision: this.#parts.source.changedAt,
     };
-    const census = await readers.gather(question, call.caller);
+    const readerList = await readers.gather(question, call.caller);
     const present = await this.#reveal(
-      census.readers.filter((row) => !hasLeft(row)),
+      readerList.readers.filter((row) => !hasLeft(row)),
       call,
     );
     const described = present.map((row) => describeReader(row, [toLayerId(id)])).sort(byUrgency);
@@ -187,7 +187,7 @@ export class Following {
       counts: countReaders(present),
       readers: listed,
       ...(described.length > listed.length && { more: described.length - listed.length }),
-      ...(census.unknown.length > 0 && { unknown: [...census.unknown] }),
+      ...(readerList.unknown.length > 0 && { unknown: [...readerList.unknown] }),
     };
   }
 
@@ -197,12 +197,12 @@ export class Following {
     call: EtcdCallOptions,
   ): Promise<(Config & { readers: ReaderCounts })[]> {
     const layers = configs.flatMap((config) => config.layers);
-    const census =
+    const readerList =
       layers.length > 0
         ? await this.#parts.readers.gather({ layers, revision: this.#parts.source.changedAt }, call.caller)
         : undefined;
 
-    const pairs = (census?.readers ?? []).flatMap((row) =>
+    const pairs = (readerList?.readers ?? []).flatMap((row) =>
       [...new Set(row.names)].map((name) => ({ name, row })),
     );
     const byName = Map.groupBy(pairs, ({ name }) => name);
@@ -246,8 +246,8 @@ export class Following {
   /** Returns those of the layers for which some reader keeps a newer value than the store's. */
   async findAhead(ids: readonly LayerId[]): Promise<LayerId[]> {
     const { readers } = this.#parts;
-    const census = await readers.gather({ layers: ids, revision: this.#parts.source.changedAt });
-    const keys = new Set(census.readers.flatMap((row) => (hasLeft(row) ? [] : (row.aheadIn ?? []))));
+    const readerList = await readers.gather({ layers: ids, revision: this.#parts.source.changedAt });
+    const keys = new Set(readerList.readers.flatMap((row) => (hasLeft(row) ? [] : (row.aheadIn ?? []))));
     return ids.filter((id) => keys.has(toLayerKey(id)));
   }
 

@@ -1,14 +1,14 @@
 /** Sorts the readers of a topic into the groups of a report. */
 import { listLayers, toLayerId, toLayerKey } from '../store/layer-id.ts';
+import { assessReader, type SelectionView } from './desired-state.ts';
+import { isPathPublic, isReasonPublic } from './discretion.ts';
 import {
   HIDDEN_REASON,
   type ReaderIdentity,
   type ReaderReport,
   type ReaderRow,
   type ReaderSummary,
-} from './census.ts';
-import { isPathPublic, isReasonPublic } from './discretion.ts';
-import { assessReader, type SelectionView } from './duty.ts';
+} from './reports.ts';
 import type { Stamp } from './source.ts';
 import type { ReaderSubscription } from './subscription.ts';
 import { isNewer } from './tag.ts';
@@ -38,7 +38,7 @@ export function groupReaders(
     const key = [presence, subscription.wasCutOff, trial, state.used?.text, ...answers].join('\n');
 
     const group = groups.getOrInsertComputed(key, () => [
-      describeStanding(subscription, assessment, presence),
+      summarizeReader(subscription, assessment, presence),
       [],
     ]);
     group[1].push([reader.id, reader.instances, reader.address ?? '', reader.login ?? '']);
@@ -46,7 +46,7 @@ export function groupReaders(
   return [...groups.values()];
 }
 
-function describeStanding(
+function summarizeReader(
   { topic, state, ignored, lastReason, isUncounted, wasCutOff }: ReaderSubscription,
   { fields, ...assessment }: ReaderAssessment,
   presence: Presence,

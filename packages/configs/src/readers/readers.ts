@@ -5,19 +5,19 @@ import { CALLER_RETURN_MS, KvError } from '@muster/contract';
 import { describeUnknown, type PeerQueries } from '@muster/registry';
 import { type LayerSelection, toLayerKey } from '../store/layer-id.ts';
 import { AbsentMembers } from './absent-members.ts';
-import {
-  type CensusQuestion,
-  listRows,
-  mergeRows,
-  type PeerQuestion,
-  type ReaderCensus,
-  type ReaderReport,
-  toPeerQuestion,
-} from './census.ts';
-import { assessReader, isRejection } from './duty.ts';
+import { assessReader, isRejection } from './desired-state.ts';
 import type { ReaderFacts } from './facts.ts';
 import { groupReaders, type Presence, type ReaderAssessment } from './groups.ts';
 import type { RegisteredInstances } from './registered.ts';
+import {
+  listRows,
+  mergeRows,
+  type PeerQuestion,
+  type ReaderListQuestion,
+  type ReaderReport,
+  type ReaderRowList,
+  toPeerQuestion,
+} from './reports.ts';
 import type { ConfigSource } from './source.ts';
 import {
   type Departure,
@@ -118,7 +118,10 @@ export class Readers {
   }
 
   /** Lists the readers of some layers at all servers. */
-  async gather(question: CensusQuestion, client: ClientId = { connection: this }): Promise<ReaderCensus> {
+  async gather(
+    question: ReaderListQuestion,
+    client: ClientId = { connection: this },
+  ): Promise<ReaderRowList> {
     const [own, others] = await Promise.all([
       this.#report(question),
       this.#query.ask(toPeerQuestion(question), client) ?? [],

@@ -4,7 +4,7 @@ import type { ServerSession } from '@muster/registry';
 import { isInstanceKey, servicesPrefix } from '@muster/services';
 import { getScope, type LayerSelection } from '../store/layer-id.ts';
 import type { ReaderFacts } from './facts.ts';
-import { hasLeft } from './standing.ts';
+import { hasLeft } from './status.ts';
 
 /** Thousands of readers may have moved to another server, and a rollout asks about them many times a second. */
 const SHARED = { ms: 1000, services: 1000 };

@@ -2,27 +2,27 @@
 import type { EtcdCallOptions } from '@muster/kv';
 
 /** The read that is under way, and the one that all later callers wait for. */
-type Turns<T> = { running: Promise<unknown>; next: Promise<T> | undefined };
+type Reads<T> = { running: Promise<unknown>; next: Promise<T> | undefined };
 
 export class SharedReads<T> {
-  readonly #turns = new Map<string, Turns<T>>();
+  readonly #reads = new Map<string, Reads<T>>();
 
   /** Calls share a read if they have the same `subject`, token and conditions. Calls with other credentials share none. */
   read(subject: string, call: EtcdCallOptions, read: (call: EtcdCallOptions) => Promise<T>): Promise<T> {
     if (call.login ?? call.certificateName ?? call.impersonate) return read(call);
 
     const key = `${call.token}\n${call.internal} ${call.isPage} ${call.epoch} ${call.timeoutMs} ${subject}`;
-    const turns = this.#turns.get(key);
-    if (turns === undefined) return this.#start(key, read(call));
+    const reads = this.#reads.get(key);
+    if (reads === undefined) return this.#start(key, read(call));
 
-    turns.next ??= turns.running.then(() => this.#start(key, read(withoutClient(call))));
-    return turns.next;
+    reads.next ??= reads.running.then(() => this.#start(key, read(withoutClient(call))));
+    return reads.next;
   }
 
   #start(key: string, reading: Promise<T>): Promise<T> {
-    const turns: Turns<T> = { running: reading.then(ignore, ignore), next: undefined };
-    this.#turns.set(key, turns);
-    void turns.running.then(() => turns.next === undefined && this.#turns.delete(key));
+    const reads: Reads<T> = { running: reading.then(ignore, ignore), next: undefined };
+    this.#reads.set(key, reads);
+    void reads.running.then(() => reads.next === undefined && this.#reads.delete(key));
     return reading;
   }
 }

@@ -50,7 +50,7 @@ export interface ConfigSource {
   reach(revision: number): Promise<void>;
   /** Merges the layers as they are at the time of the call, or as they would be if the change were promoted. */
   merge(selection: LayerSelection, changeId?: string): Promise<MergedValue>;
-  /** Lists the open changes and the dry runs of a selection's layers, in the order of their turns. */
+  /** Lists the open changes and the dry runs of a selection's layers, in the order in which readers deal with them. */
   listOpenChanges(selection: LayerSelection): OpenChange[];
   /** Calls the listener after revisions that have moved a layer of the selection, or a change of one. Returns the function that stops it. */
   subscribe(selection: LayerSelection, listener: () => void): () => void;

@@ -2,8 +2,8 @@
 import { abridged, printable } from '@muster/base';
 import type { AnswerFrame, KvError } from '@muster/contract';
 import {
-  type Duty,
-  decideDuty,
+  type DesiredState,
+  decideDesiredState,
   findOfferResponse,
   findTakeResponse,
   isRejection,
@@ -12,7 +12,7 @@ import {
   type ReaderState,
   type SelectionView,
   type TaggedValue,
-} from './duty.ts';
+} from './desired-state.ts';
 import type { ReaderFacts } from './facts.ts';
 import type { MergedValue } from './source.ts';
 import { formatOfferTag, isAhead, parseOfferTag, parseTag, type Tag } from './tag.ts';
@@ -31,7 +31,7 @@ const KEEP_REASON =
 
 /** What to tell a client. */
 export type Instruction = {
-  readonly step: Duty['step'];
+  readonly step: DesiredState['step'];
   readonly tag: string;
   /** With `keep`, this is the store's value, which the client must not get. */
   readonly value: MergedValue;
@@ -121,13 +121,13 @@ export class ReaderSubscription {
     const { view, reflectedChanges } = this.topic;
     if (view === undefined || reflectedChanges < this.#sinceChanges) return undefined;
 
-    const duty = decideDuty(view, this.state, this.reader?.id);
-    const instruction = this.#instruct(duty, view);
+    const desired = decideDesiredState(view, this.state, this.reader?.id);
+    const instruction = this.#instruct(desired, view);
     if (instruction === undefined || this.#hasBeenTold(instruction)) return undefined;
 
     this.#told = instruction;
-    if (duty.step === 'take') this.#noteTake(duty.target);
-    if (duty.step === 'offer') this.#noteOffer(duty.target);
+    if (desired.step === 'take') this.#noteTake(desired.target);
+    if (desired.step === 'offer') this.#noteOffer(desired.target);
     return this.topic.share(instruction);
   }
 
@@ -207,8 +207,8 @@ export class ReaderSubscription {
     return told?.tag === tag && (told.step === undefined || (told.step === step && told.reason === reason));
   }
 
-  #instruct(duty: Duty, { revision, promoted }: SelectionView): Instruction | undefined {
-    const { step, target } = duty;
+  #instruct(desired: DesiredState, { revision, promoted }: SelectionView): Instruction | undefined {
+    const { step, target } = desired;
     const { value } = target;
     const { used, take } = this.state;
     const common = {
@@ -222,17 +222,17 @@ export class ReaderSubscription {
       reason: undefined,
     };
 
-    if (duty.step === 'keep') {
+    if (desired.step === 'keep') {
       const { text, layers } = used as Tag;
       return { ...common, tag: text, layers, reason: KEEP_REASON };
     }
 
-    if (duty.step === 'offer') {
-      if (this.state.offer?.offer === duty.target.offer && this.#heldOffer) return undefined;
+    if (desired.step === 'offer') {
+      if (this.state.offer?.offer === desired.target.offer && this.#heldOffer) return undefined;
       const isKeeping = isAhead(used, promoted.value);
       const before = isKeeping ? (used as Tag) : promoted.tag;
       const hasRefused = !isKeeping && isRejection(take?.answer);
-      return { ...common, tag: formatOfferTag({ offer: duty.target.offer, before, hasRefused }) };
+      return { ...common, tag: formatOfferTag({ offer: desired.target.offer, before, hasRefused }) };
     }
 
     // A reader would only refuse the value again, or come to harm again.

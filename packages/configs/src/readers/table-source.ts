@@ -1,7 +1,7 @@
 /** Shows the store's table to the readers. */
 import { sleep } from '@muster/base';
 import { KvError, toConfigLayerKey, toConfigSecretKey } from '@muster/contract';
-import { compareTurns, isOpen } from '../progress/progress.ts';
+import { compareQueueOrder, isOpen } from '../progress/progress.ts';
 import {
   getScope,
   isDefaultLayer,
@@ -101,7 +101,7 @@ export class TableSource implements ConfigSource {
     const dryRuns = [...table.records.dryRuns.values()].filter((run) =>
       ids.some((id) => findCandidate(run, id)),
     );
-    return [...open.sort(compareTurns), ...dryRuns.sort((a, b) => b.order - a.order)];
+    return [...open.sort(compareQueueOrder), ...dryRuns.sort((a, b) => b.order - a.order)];
   }
 
   subscribe(selection: LayerSelection, listener: () => void): () => void {

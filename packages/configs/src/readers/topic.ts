@@ -2,7 +2,7 @@
 import { type Clock, setRecent } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { type LayerSelection, listLayers, toLayerKey } from '../store/layer-id.ts';
-import type { SelectionView } from './duty.ts';
+import type { SelectionView } from './desired-state.ts';
 import type { ConfigSource, MergedValue, OpenChange } from './source.ts';
 import type { Instruction, ReaderSubscription } from './subscription.ts';
 import { createTag, identifyOffer } from './tag.ts';

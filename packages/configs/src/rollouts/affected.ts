@@ -1,8 +1,8 @@
 /** Notes whom a change concerns: the services whose events name it, and the readers that it leaves alone. */
 import { crc32c, utf8 } from '@muster/base';
 import type { ChangeProgress } from '../progress/progress.ts';
-import type { Census, ReaderFacts } from '../readers/facts.ts';
-import { isConcerned } from '../readers/standing.ts';
+import type { ReaderFacts, ReaderList } from '../readers/facts.ts';
+import { isConcerned } from '../readers/status.ts';
 
 /** A change names at most this many pairs of a configuration and a service. */
 const PAIRS_MAX = 1000;
@@ -41,11 +41,11 @@ export function noteUnaltered(progress: ChangeProgress, readers: readonly Reader
 }
 
 /** Leaves out the readers that have confirmed a value which the change did not alter. Those that need attention stay. */
-export function omitUnaltered({ unaltered }: ChangeProgress, census: Census): Census {
-  if (!unaltered) return census;
+export function omitUnaltered({ unaltered }: ChangeProgress, readerList: ReaderList): ReaderList {
+  if (!unaltered) return readerList;
 
   const hashes = new Set(unaltered);
   const isBystander = (reader: ReaderFacts): boolean =>
     !isConcerned(reader) && reader.current === 'taken' && hashes.has(hashSelection(reader));
-  return { ...census, readers: census.readers.filter((reader) => !isBystander(reader)) };
+  return { ...readerList, readers: readerList.readers.filter((reader) => !isBystander(reader)) };
 }

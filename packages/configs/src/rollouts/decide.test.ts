@@ -3,11 +3,11 @@ import { describe, test } from 'node:test';
 import type { TrialVerdict } from '../harm/trial.ts';
 import { type PlanOptions, startProgress } from '../progress/plan.ts';
 import { type ChangeProgress, isNamed } from '../progress/progress.ts';
-import type { Census, ReaderFacts } from '../readers/facts.ts';
+import type { ReaderFacts, ReaderList } from '../readers/facts.ts';
 import { decide, type Situation } from './decide.ts';
 import { omitCutOff } from './losses.ts';
 import { planEnd, planFinish, planMending, planStep } from './transitions.ts';
-import { listCandidates, listCohorts, toGroupKey } from './trial.ts';
+import { listCandidates, listReaderGroups, toGroupKey } from './trial.ts';
 import { advanceTiming, listWaits, PATIENCE_MS, type Timing } from './waits.ts';
 
 const ROUND_MS = 250;
@@ -28,7 +28,7 @@ const makeFleet = (service: string, count: number) =>
 class Scene {
   progress: ChangeProgress;
   readers: ReaderFacts[];
-  gaps: Omit<Census, 'readers'> = { unknown: [], isReconnecting: false };
+  gaps: Omit<ReaderList, 'readers'> = { unknown: [], isReconnecting: false };
   verdicts = new Map<string, TrialVerdict>();
   nowMs = 0;
   #timing: Timing | undefined;
@@ -81,15 +81,17 @@ class Scene {
       ...progress.trial.map((group) => [toGroupKey(group), IDLE] as const),
       ...this.verdicts,
     ]);
-    const census = omitCutOff(progress, { readers: this.readers, ...this.gaps });
-    const waits = listWaits(progress, census);
+    const readerList = omitCutOff(progress, { readers: this.readers, ...this.gaps });
+    const waits = listWaits(progress, readerList);
     const timing = advanceTiming(this.#timing, progress, waits, this.nowMs);
     this.#timing = timing;
 
-    const cohorts = listCohorts(progress, census.readers);
-    const situation: Situation = { progress, census, cohorts, waits, timing, verdicts };
+    const readerGroups = listReaderGroups(progress, readerList.readers);
+    const situation: Situation = { progress, readerList, readerGroups, waits, timing, verdicts };
     const rank = (isWanted: (key: string) => boolean) =>
-      new Map([...cohorts].filter(([key]) => isWanted(key)).map(([key, all]) => [key, listCandidates(all)]));
+      new Map(
+        [...readerGroups].filter(([key]) => isWanted(key)).map(([key, all]) => [key, listCandidates(all)]),
+      );
 
     const decision = decide(situation);
     if (decision.action === 'wait') return undefined;

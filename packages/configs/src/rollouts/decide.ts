@@ -2,19 +2,19 @@
 
 import type { TrialVerdict } from '../harm/trial.ts';
 import { type ChangeProgress, isNamed, isOpen, type TrialGroup } from '../progress/progress.ts';
-import type { Census, ReaderFacts } from '../readers/facts.ts';
-import { isConcerned } from '../readers/standing.ts';
+import type { ReaderFacts, ReaderList } from '../readers/facts.ts';
+import { isConcerned } from '../readers/status.ts';
 import { findBlindTrial, findHopelessDemand, findShortfall } from './evidence.ts';
 import { findLoss, isAnyoneExpected } from './losses.ts';
 import { findMending, findMove, findUntried, isOccupied } from './mending.ts';
 import * as reasons from './reasons.ts';
-import { type Cohort, hasAccepted, isEvaluated, listCandidates, toGroupKey } from './trial.ts';
+import { hasAccepted, isEvaluated, listCandidates, type ReaderGroup, toGroupKey } from './trial.ts';
 import { isOutOfTime, measureOvertimeMs, PATIENCE_MS, type Timing, type Waits } from './waits.ts';
 
 export type Situation = {
   readonly progress: ChangeProgress;
-  readonly census: Census;
-  readonly cohorts: ReadonlyMap<string, Cohort>;
+  readonly readerList: ReaderList;
+  readonly readerGroups: ReadonlyMap<string, ReaderGroup>;
   readonly waits: Waits;
   readonly timing: Timing;
   /** The verdicts on the services of the trial, by `toGroupKey`. */
@@ -89,30 +89,32 @@ function lacksVerdict(situation: Situation, group: TrialGroup): boolean {
 
 /** Begins the next step, or promotes the change if there is no step left or nobody to try it. */
 function goOn(situation: Situation): Decision {
-  const { progress, census, cohorts } = situation;
-  const hasCandidates = [...cohorts.values()].some((cohort) => listCandidates(cohort).length > 0);
+  const { progress, readerList, readerGroups } = situation;
+  const hasCandidates = [...readerGroups.values()].some(
+    (readerGroup) => listCandidates(readerGroup).length > 0,
+  );
   if (progress.step < progress.plan.steps.length && hasCandidates) return { action: 'step' };
 
   const shortfall = findShortfall(situation);
   if (shortfall) return shortfall;
 
-  const overruled = listRefusers(census);
+  const overruled = listRefusers(readerList);
   if (overruled.length === 0) return { action: 'end', state: 'promoted' };
   return { action: 'end', state: 'promoted', reason: reasons.describeOverruling(overruled) };
 }
 
 /** A reader that has refused and left holds nothing up. A refusal counts after a lost connection, because it may be the cause. */
-function listRefusers({ readers }: Census): ReaderFacts[] {
+function listRefusers({ readers }: ReaderList): ReaderFacts[] {
   return readers.filter((reader) => isConcerned(reader) && reader.proposed === 'refused');
 }
 
-function findRefusal({ progress, census }: Situation): string | undefined {
-  const refusers = progress.plan.force ? [] : listRefusers(census);
+function findRefusal({ progress, readerList }: Situation): string | undefined {
+  const refusers = progress.plan.force ? [] : listRefusers(readerList);
   return refusers.length > 0 ? reasons.describeRefusal(refusers) : undefined;
 }
 
-function findHarm({ progress, census, verdicts }: Situation): string | undefined {
-  const failed = census.readers.filter(({ proposed }) => proposed === 'failed');
+function findHarm({ progress, readerList, verdicts }: Situation): string | undefined {
+  const failed = readerList.readers.filter(({ proposed }) => proposed === 'failed');
   if (failed.length > 0) return reasons.describeFailure(failed);
 
   for (const group of progress.trial) {
@@ -136,9 +138,9 @@ function isWaiting(situation: Situation): boolean {
   return [...timing.silentSinceMs.values()].some((sinceMs) => timing.nowMs - sinceMs < patienceMs);
 }
 
-function choosePatienceMs({ progress, census }: Situation): number {
+function choosePatienceMs({ progress, readerList }: Situation): number {
   if (progress.state === 'promoted') return PATIENCE_MS.silent;
-  if (!isOpen(progress)) return census.isReconnecting ? PATIENCE_MS.silent : PATIENCE_MS.crashed;
+  if (!isOpen(progress)) return readerList.isReconnecting ? PATIENCE_MS.silent : PATIENCE_MS.crashed;
 
-  return progress.plan.now && census.readers.some(hasAccepted) ? PATIENCE_MS.urgent : PATIENCE_MS.silent;
+  return progress.plan.now && readerList.readers.some(hasAccepted) ? PATIENCE_MS.urgent : PATIENCE_MS.silent;
 }

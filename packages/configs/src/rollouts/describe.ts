@@ -1,8 +1,8 @@
 /** Gives a change the form that clients see. */
 import type { ConfigChangedLayer, ConfigRollout, ConfigServiceTrial } from '@muster/contract';
 import type { Summary, TrialGroup } from '../progress/progress.ts';
-import type { Census } from '../readers/facts.ts';
-import { countReaders, summarize, summarizeFinally } from '../readers/standing.ts';
+import type { ReaderList } from '../readers/facts.ts';
+import { countReaders, summarize, summarizeFinally } from '../readers/status.ts';
 import type { Effects } from '../store/drafting/effects.ts';
 import { omitUndefined, showFields } from '../store/history.ts';
 import { type LayerId, toConfigLayer } from '../store/layer-id.ts';
@@ -77,12 +77,14 @@ export function describeUnchanged(
 }
 
 /** Describes a change that has no stored outcome. Unless it has a reason for its end, its reason says what it waits for. */
-export function describeLive(change: ChangeRecord, census: Census): ConfigRollout {
+export function describeLive(change: ChangeRecord, readerList: ReaderList): ConfigRollout {
   const { progress, layers } = change;
-  const altered = omitUnaltered(progress, census);
+  const altered = omitUnaltered(progress, readerList);
   if (progress.done) return describeChange(change, summarizeFinally(altered, layers));
 
-  const waiting = census.isUnwatched ? UNWATCHED : describeWaits(progress, listWaits(progress, census));
+  const waiting = readerList.isUnwatched
+    ? UNWATCHED
+    : describeWaits(progress, listWaits(progress, readerList));
   const reason = progress.reason ?? waiting;
   return { ...describeChange(change, summarize(altered, layers)), ...(reason !== undefined && { reason }) };
 }

@@ -3,9 +3,9 @@ import { assertNever } from '@muster/base';
 import type { ConfigHiding } from '@muster/contract';
 import type { RankedInstance, ServiceTrial, TrialEvaluator, TrialVerdict } from '../harm/trial.ts';
 import { type ChangeProgress, isNamed, isOpen, type TrialGroup } from '../progress/progress.ts';
-import type { Census, ReaderFacts } from '../readers/facts.ts';
+import type { ReaderFacts, ReaderList } from '../readers/facts.ts';
 import type { Readers } from '../readers/readers.ts';
-import { hasLeft } from '../readers/standing.ts';
+import { hasLeft } from '../readers/status.ts';
 import type { StoreParts } from '../store/parts.ts';
 import type { ChangeRecord } from '../store/records.ts';
 import { hasMoved } from '../store/table.ts';
@@ -15,7 +15,7 @@ import { omitCutOff } from './losses.ts';
 import { choosePauseMs, PAUSE_MS } from './pauses.ts';
 import { noteSetback, type Setback } from './setbacks.ts';
 import { planEnd, planFinish, planMending, planStep } from './transitions.ts';
-import { type Cohort, isEvaluated, listCandidates, listCohorts, toGroupKey } from './trial.ts';
+import { isEvaluated, listCandidates, listReaderGroups, type ReaderGroup, toGroupKey } from './trial.ts';
 import { advanceTiming, listWaits, measureOvertimeMs, type Timing } from './waits.ts';
 
 /** The candidates of each group, the best first. */
@@ -48,12 +48,12 @@ export class Driver {
 
     // A server can only tell which change has a reader's turn if it knows them all.
     const revision = table.records.markerRevision;
-    const census = await readers.gather({ layers, rollout: id, revision, isWatching: !ending });
+    const readerList = await readers.gather({ layers, rollout: id, revision, isWatching: !ending });
     // The answers may be about a later state of the change.
     if (hasMoved(table, change)) return 0;
 
     const before = this.#timing;
-    const situation = await this.#assess(change, omitCutOff(change.progress, census));
+    const situation = await this.#assess(change, omitCutOff(change.progress, readerList));
     const decision = ending ?? decide(situation);
     if (decision.action === 'wait') return choosePauseMs(situation, before);
 
@@ -74,18 +74,20 @@ export class Driver {
     }
   }
 
-  async #assess(change: ChangeRecord, census: Census): Promise<Situation> {
+  async #assess(change: ChangeRecord, readerList: ReaderList): Promise<Situation> {
     const { progress } = change;
-    const waits = listWaits(progress, census);
+    const waits = listWaits(progress, readerList);
     const timing = advanceTiming(this.#timing, progress, waits, this.#host.store.clock.nowMs());
     this.#timing = timing;
 
     const mayTry = isOpen(progress) && progress.plan.steps.length > 0;
-    const cohorts = mayTry ? listCohorts(progress, census.readers) : new Map<string, Cohort>();
+    const readerGroups = mayTry
+      ? listReaderGroups(progress, readerList.readers)
+      : new Map<string, ReaderGroup>();
     const overtimeMs = measureOvertimeMs(progress, timing);
-    const verdicts = await this.#evaluate(change.id, progress, cohorts, { overtimeMs });
+    const verdicts = await this.#evaluate(change.id, progress, readerGroups, { overtimeMs });
 
-    return { progress, census, cohorts, waits, timing, verdicts };
+    return { progress, readerList, readerGroups, waits, timing, verdicts };
   }
 
   /** Looks for higher layers whenever the value is about to go to more readers. */
@@ -94,7 +96,7 @@ export class Driver {
       decision.action === 'step' || (decision.action === 'end' && decision.state === 'promoted');
     if (!spreads) return situation;
 
-    const running = situation.census.readers.filter((reader) => !hasLeft(reader));
+    const running = situation.readerList.readers.filter((reader) => !hasLeft(reader));
     const hidden = await this.#host.findHiding(change, running);
     const { hidden: _, ...progress } = situation.progress;
     return { ...situation, progress: hidden.length > 0 ? { ...progress, hidden } : progress };
@@ -102,7 +104,7 @@ export class Driver {
 
   async #plan(change: ChangeRecord, situation: Situation, decision: Exclude<Decision, { action: 'wait' }>) {
     const { layers } = change;
-    const { cohorts } = situation;
+    const { readerGroups } = situation;
     const getWallMs = () => this.#host.store.clock.wallMs();
 
     switch (decision.action) {
@@ -111,17 +113,17 @@ export class Driver {
       case 'end':
         return planEnd(situation, layers, decision, getWallMs());
       case 'step': {
-        const rankings = await this.#rank(cohorts, [...cohorts.keys()], { isDeploying: false });
+        const rankings = await this.#rank(readerGroups, [...readerGroups.keys()], { isDeploying: false });
         const hold = findBlindOffer(situation, rankings);
         if (hold) return planEnd(situation, layers, hold, getWallMs());
 
-        const next = planStep(situation, layers, toOrders(cohorts, rankings), getWallMs());
-        return this.#announce(change, cohorts, next);
+        const next = planStep(situation, layers, toOrders(readerGroups, rankings), getWallMs());
+        return this.#announce(change, readerGroups, next);
       }
       case 'mend': {
-        const rankings = await this.#rank(cohorts, decision.refill, { isDeploying: true });
-        const next = planMending(situation, toOrders(cohorts, rankings), decision.passOver);
-        return this.#announce(change, cohorts, next);
+        const rankings = await this.#rank(readerGroups, decision.refill, { isDeploying: true });
+        const next = planMending(situation, toOrders(readerGroups, rankings), decision.passOver);
+        return this.#announce(change, readerGroups, next);
       }
       default:
         return assertNever(decision, 'decision');
@@ -131,23 +133,26 @@ export class Driver {
   /** Has the callers observe a step before any reader is told of it, because its first calls are the evidence. */
   async #announce(
     { id }: ChangeRecord,
-    cohorts: Situation['cohorts'],
+    readerGroups: Situation['readerGroups'],
     next: ChangeProgress,
   ): Promise<ChangeProgress> {
-    await this.#evaluate(id, next, cohorts, { overtimeMs: -next.plan.every * 1000, isAnnouncement: true });
+    await this.#evaluate(id, next, readerGroups, {
+      overtimeMs: -next.plan.every * 1000,
+      isAnnouncement: true,
+    });
     return next;
   }
 
   async #rank(
-    cohorts: Situation['cohorts'],
+    readerGroups: Situation['readerGroups'],
     keys: readonly string[],
     { isDeploying }: { isDeploying: boolean },
   ): Promise<Rankings> {
     const rankings = keys.map(async (key) => {
-      const cohort = cohorts.get(key) as Cohort;
-      const candidates = listCandidates(cohort).sort();
-      const ranked = isEvaluated(cohort.name)
-        ? await this.#host.evaluator.rank(cohort.name, candidates, isDeploying)
+      const readerGroup = readerGroups.get(key) as ReaderGroup;
+      const candidates = listCandidates(readerGroup).sort();
+      const ranked = isEvaluated(readerGroup.name)
+        ? await this.#host.evaluator.rank(readerGroup.name, candidates, isDeploying)
         : candidates.map((id) => ({ id, isSeen: false }));
       return [key, ranked] as const;
     });
@@ -157,7 +162,7 @@ export class Driver {
   async #evaluate(
     rollout: string,
     progress: ChangeProgress,
-    cohorts: Situation['cohorts'],
+    readerGroups: Situation['readerGroups'],
     moment: Pick<ServiceTrial, 'overtimeMs' | 'isAnnouncement'>,
   ) {
     const verdicts = new Map<string, TrialVerdict>();
@@ -165,7 +170,7 @@ export class Driver {
 
     const evaluateGroup = async (group: TrialGroup) => {
       const key = toGroupKey(group);
-      const trial = describeTrial(progress, cohorts.get(key));
+      const trial = describeTrial(progress, readerGroups.get(key));
       if (!trial) return;
 
       const step = progress.step - 1;
@@ -187,27 +192,27 @@ export class Driver {
   }
 }
 
-function toOrders(cohorts: Situation['cohorts'], rankings: Rankings): Map<string, string[]> {
+function toOrders(readerGroups: Situation['readerGroups'], rankings: Rankings): Map<string, string[]> {
   return new Map(
-    [...rankings].map(([key, ranking]) => [key, preferSeen(cohorts.get(key) as Cohort, ranking)]),
+    [...rankings].map(([key, ranking]) => [key, preferSeen(readerGroups.get(key) as ReaderGroup, ranking)]),
   );
 }
 
-/** Returns what the evaluator needs to know about a cohort, unless it has nothing to evaluate there. */
+/** Returns what the evaluator needs to know about a group, unless it has nothing to evaluate there. */
 function describeTrial(
   progress: ChangeProgress,
-  cohort: Cohort | undefined,
+  readerGroup: ReaderGroup | undefined,
 ): Pick<ServiceTrial, 'ns' | 'service' | 'instances' | 'taking'> | undefined {
-  if (!cohort || !isEvaluated(cohort.name)) return undefined;
+  if (!readerGroup || !isEvaluated(readerGroup.name)) return undefined;
 
   const instances = [];
   const taking = [];
-  for (const [instance, readers] of cohort.instances) {
+  for (const [instance, readers] of readerGroup.instances) {
     const trying = readers.filter(({ id }) => isNamed(progress, id));
     if (trying.length > 0) instances.push(instance);
     if (trying.some(({ proposed }) => proposed !== 'taken')) taking.push(instance);
   }
 
-  const { ns, service } = cohort.name;
+  const { ns, service } = readerGroup.name;
   return instances.length > 0 ? { ns, service, instances, taking } : undefined;
 }

@@ -3,9 +3,9 @@ import { sleep } from '@muster/base';
 import type { ConfigRollout } from '@muster/contract';
 import type { EtcdCallOptions } from '@muster/kv';
 import { DRY_RUN_PROGRESS } from '../progress/progress.ts';
-import type { Census, ReaderFacts } from '../readers/facts.ts';
+import type { ReaderFacts, ReaderList } from '../readers/facts.ts';
 import type { Readers } from '../readers/readers.ts';
-import { hasLeft, summarize } from '../readers/standing.ts';
+import { hasLeft, summarize } from '../readers/status.ts';
 import type { StoreParts } from '../store/parts.ts';
 import type { Proposal } from '../store/records.ts';
 import type { ChangeDraft } from '../store/writer.ts';
@@ -35,8 +35,9 @@ export class DryRuns {
   /** Writes nothing if there is no reader. Otherwise the store has the texts until the readers have answered, or the signal fires. */
   async ask(draft: ChangeDraft, call: EtcdCallOptions, signal: AbortSignal | undefined): Promise<Answers> {
     const { writer } = this.#parts;
-    const census = await this.#gather(draft.proposal, call);
-    const isUnread = census.readers.every(hasLeft) && listWaits(DRY_RUN_PROGRESS, census).gaps.length === 0;
+    const readerList = await this.#gather(draft.proposal, call);
+    const isUnread =
+      readerList.readers.every(hasLeft) && listWaits(DRY_RUN_PROGRESS, readerList).gaps.length === 0;
     if (isUnread) return {};
 
     await writer.beginDryRun(draft);
@@ -65,31 +66,34 @@ export class DryRuns {
     }
   }
 
-  #gather({ id, layers }: Proposal, { caller }: EtcdCallOptions): Promise<Census> {
+  #gather({ id, layers }: Proposal, { caller }: EtcdCallOptions): Promise<ReaderList> {
     const revision = this.#parts.table.records.markerRevision;
     return this.#readers.gather({ layers, rollout: id, revision }, caller);
   }
 }
 
-function assess(census: Census, before: Timing | undefined, nowMs: number): Situation {
+function assess(readerList: ReaderList, before: Timing | undefined, nowMs: number): Situation {
   const progress = DRY_RUN_PROGRESS;
-  const waits = listWaits(progress, census);
+  const waits = listWaits(progress, readerList);
   const timing = advanceTiming(before, progress, waits, nowMs);
-  return { progress, census, waits, timing, cohorts: new Map(), verdicts: new Map() };
+  return { progress, readerList, waits, timing, readerGroups: new Map(), verdicts: new Map() };
 }
 
 function describeAnswers(situation: Situation, { layers }: Proposal): Answers {
-  const { progress, census, waits } = situation;
+  const { progress, readerList, waits } = situation;
   const isSecret = layers.some(({ secret }) => secret);
-  const readers = census.readers.map((reader) => ({ ...reader, proposed: getFinalAnswer(reader, isSecret) }));
-  const summary = summarize({ ...census, readers }, layers);
+  const readers = readerList.readers.map((reader) => ({
+    ...reader,
+    proposed: getFinalAnswer(reader, isSecret),
+  }));
+  const summary = summarize({ ...readerList, readers }, layers);
 
   const decision = decide(situation);
   if (decision.action === 'end' && decision.state === 'refused')
     return { ...summary, state: 'refused', reason: decision.reason as string };
 
   const reason = describeWaits(progress, waits);
-  const accepters = census.readers.filter(({ proposed }) => proposed === 'accepted');
+  const accepters = readerList.readers.filter(({ proposed }) => proposed === 'accepted');
   const ignored = listIgnored(layers, accepters);
   return { ...summary, ...(reason && { reason }), ...(ignored.length > 0 && { ignored }) };
 }

@@ -6,9 +6,9 @@ import { waitAtMost } from '@muster/base';
 import { type ConfigRollout, ifModRevision, KvError, NO_SPACE_REMEDY } from '@muster/contract';
 import type { EtcdCallOptions } from '@muster/kv';
 import { endProgress } from '../progress/plan.ts';
-import type { Census } from '../readers/facts.ts';
+import type { ReaderList } from '../readers/facts.ts';
 import type { Readers } from '../readers/readers.ts';
-import { hasLeft } from '../readers/standing.ts';
+import { hasLeft } from '../readers/status.ts';
 import type { CommandHost, DeleteOptions } from '../store/drafting/commands.ts';
 import { describeLayer, isDefaultLayer, type LayerId, toLayerKey } from '../store/layer-id.ts';
 import { pack, toPlainKey, type Unit } from '../store/own-store.ts';
@@ -42,8 +42,8 @@ export class Erasure {
   async erase(id: LayerId, { purge, note }: DeleteOptions, call: EtcdCallOptions): Promise<ConfigRollout> {
     const { store, table } = this.#parts;
     await table.sync();
-    const census = await this.#readers.gather({ layers: [id], revision: table.records.markerRevision });
-    const obstacle = this.#findObstacle(id, census);
+    const readerList = await this.#readers.gather({ layers: [id], revision: table.records.markerRevision });
+    const obstacle = this.#findObstacle(id, readerList);
     if (obstacle && !purge) throw refuse(id, obstacle, 'Delete it with purge to free its earlier versions');
 
     const fields = { user: await this.#identify(call), layer: toLayerKey(id), reason: note };
@@ -59,7 +59,7 @@ export class Erasure {
     return describeErasure({ ...id, version: head?.last ?? 0 }, store.clock.wallMs());
   }
 
-  #findObstacle(id: LayerId, { readers, unknown, isReconnecting }: Census): string | undefined {
+  #findObstacle(id: LayerId, { readers, unknown, isReconnecting }: ReaderList): string | undefined {
     const { table } = this.#parts;
     const current = table.getCurrent(id);
     if (!current) return undefined;

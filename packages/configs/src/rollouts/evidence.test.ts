@@ -1,11 +1,11 @@
-/** What a change demands of its trial, and what it says about it. A driver runs on a made-up census, with a made-up evaluator. */
+/** What a change demands of its trial, and what it says about it. A driver runs on a made-up list of readers, with a made-up evaluator. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { ServiceTrial, TrialEvaluator, TrialVerdict } from '../harm/trial.ts';
 import { type PlanOptions, startProgress } from '../progress/plan.ts';
 import { type ChangeProgress, isNamed, isOpen } from '../progress/progress.ts';
 import type { ReaderFacts } from '../readers/facts.ts';
-import { summarize } from '../readers/standing.ts';
+import { summarize } from '../readers/status.ts';
 import type { ChangeRecord } from '../store/records.ts';
 import { describeChange } from './describe.ts';
 import { Driver, type RolloutHost } from './driver.ts';
@@ -68,7 +68,7 @@ class Scene {
       findHiding: async () => [],
       store: { clock, session: { context: { log: { info() {} } } } },
       table: { records: {}, getChange: () => this.change },
-      readers: { gather: async () => this.#takeCensus() },
+      readers: { gather: async () => this.#gatherReaderList() },
       writer: { advance: async (_: ChangeRecord, progress: ChangeProgress) => this.#advance(progress) },
     } as unknown as RolloutHost);
   }
@@ -83,10 +83,10 @@ class Scene {
       await this.#driver.runRound(this.change);
       if (!isOpen(this.change.progress)) break;
     }
-    return describeChange(this.change, summarize(this.#takeCensus(), []));
+    return describeChange(this.change, summarize(this.#gatherReaderList(), []));
   }
 
-  #takeCensus() {
+  #gatherReaderList() {
     const readers = this.readers.map((reader): ReaderFacts => {
       const takes = reader.proposed === 'accepted' && isNamed(this.change.progress, reader.id);
       return takes ? { ...reader, proposed: 'taken' } : reader;

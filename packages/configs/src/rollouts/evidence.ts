@@ -4,7 +4,7 @@ import type { ChangeProgress, TrialGroup } from '../progress/progress.ts';
 import type { ReaderFacts } from '../readers/facts.ts';
 import type { Decision, EndDecision, Situation } from './decide.ts';
 import * as reasons from './reasons.ts';
-import { type Cohort, isEvaluated, listCandidates, toGroupKey } from './trial.ts';
+import { isEvaluated, listCandidates, type ReaderGroup, toGroupKey } from './trial.ts';
 import { measureOvertimeMs } from './waits.ts';
 
 /** A last step that lacks calls may go on for another `every`, and at least this long. */
@@ -35,30 +35,32 @@ const hasUncounted = (readers: readonly ReaderFacts[] = []): boolean =>
   readers.some(({ isUncounted }) => isUncounted);
 
 /** Returns whether an instance is busy, while no source sees its answers. */
-function isUnseen({ instances }: Cohort, { id, isSeen }: RankedInstance): boolean {
+function isUnseen({ instances }: ReaderGroup, { id, isSeen }: RankedInstance): boolean {
   return !isSeen && hasUncounted(instances.get(id));
 }
 
 /** Keeps the order of a ranking, but puts the instances last whose answers no source sees. */
-export function preferSeen(cohort: Cohort, ranking: readonly RankedInstance[]): string[] {
-  const order = (instance: RankedInstance): number => Number(isUnseen(cohort, instance));
+export function preferSeen(readerGroup: ReaderGroup, ranking: readonly RankedInstance[]): string[] {
+  const order = (instance: RankedInstance): number => Number(isUnseen(readerGroup, instance));
   return ranking.toSorted((a, b) => order(a) - order(b)).map(({ id }) => id);
 }
 
 /** An author who demands 0 calls accepts a trial that sees none. */
 const acceptsBlindTrial = ({ plan }: ChangeProgress): boolean => plan.minCalls === 0;
 
-/** Ends an offer if some service could only try it on instances whose answers no source sees. `rankings` has each cohort's candidates. */
+/** Ends an offer if some service could only try it on instances whose answers no source sees. `rankings` has each group's candidates. */
 export function findBlindOffer(
-  { progress, cohorts }: Situation,
+  { progress, readerGroups }: Situation,
   rankings: ReadonlyMap<string, readonly RankedInstance[]>,
 ): EndDecision | undefined {
   if (progress.state !== 'offered' || acceptsBlindTrial(progress)) return undefined;
 
-  const blind = [...cohorts].filter(([key, cohort]) => {
+  const blind = [...readerGroups].filter(([key, readerGroup]) => {
     const ranking = rankings.get(key) ?? [];
     return (
-      isEvaluated(cohort.name) && ranking.length > 0 && ranking.every((ranked) => isUnseen(cohort, ranked))
+      isEvaluated(readerGroup.name) &&
+      ranking.length > 0 &&
+      ranking.every((ranked) => isUnseen(readerGroup, ranked))
     );
   });
   if (blind.length === 0) return undefined;
@@ -68,21 +70,22 @@ export function findBlindOffer(
 
 /** Ends a trial that has seen no call in a service, although that service gets requests. */
 export function findBlindTrial(situation: Situation): EndDecision | undefined {
-  const { progress, cohorts, verdicts } = situation;
+  const { progress, readerGroups, verdicts } = situation;
   if (acceptsBlindTrial(progress)) return undefined;
 
   const isBusy = (group: TrialGroup): boolean =>
     verdicts.get(toGroupKey(group))?.isUncounted ??
-    [...(cohorts.get(toGroupKey(group))?.instances.values() ?? [])].some(hasUncounted);
+    [...(readerGroups.get(toGroupKey(group))?.instances.values() ?? [])].some(hasUncounted);
   const blind = addUpSteps(situation).filter((group) => group.calls === 0 && isBusy(group));
   return blind.length > 0 ? hold(progress, reasons.describeBlindTrial(blind)) : undefined;
 }
 
 /** Ends an offer that demands calls, if no instance could get any. */
-export function findHopelessDemand({ progress, cohorts }: Situation): EndDecision | undefined {
+export function findHopelessDemand({ progress, readerGroups }: Situation): EndDecision | undefined {
   const { minCalls = 0 } = progress.plan;
-  const canCount = (cohort: Cohort): boolean => isEvaluated(cohort.name) && listCandidates(cohort).length > 0;
-  if (minCalls === 0 || [...cohorts.values()].some(canCount)) return undefined;
+  const canCount = (readerGroup: ReaderGroup): boolean =>
+    isEvaluated(readerGroup.name) && listCandidates(readerGroup).length > 0;
+  if (minCalls === 0 || [...readerGroups.values()].some(canCount)) return undefined;
 
   return hold(progress, reasons.describeHopelessDemand(minCalls));
 }

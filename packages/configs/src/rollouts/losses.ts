@@ -4,22 +4,22 @@
  */
 
 import { type ChangeProgress, isNamed } from '../progress/progress.ts';
-import { isRejection } from '../readers/duty.ts';
-import type { Census, ReaderFacts } from '../readers/facts.ts';
-import { hasLeft } from '../readers/standing.ts';
+import { isRejection } from '../readers/desired-state.ts';
+import type { ReaderFacts, ReaderList } from '../readers/facts.ts';
+import { hasLeft } from '../readers/status.ts';
 import * as reasons from './reasons.ts';
 import { isOutOfTime, measureSilenceMs, PATIENCE_MS, type Timing, type Waits } from './waits.ts';
 
 type Facts = { readonly progress: ChangeProgress; readonly waits: Waits; readonly timing: Timing };
 
 /** Leaves out the trial readers that the registry has cut off, which are then missing until they say something. */
-export function omitCutOff(progress: ChangeProgress, census: Census): Census {
-  if (progress.state !== 'trial') return census;
+export function omitCutOff(progress: ChangeProgress, readerList: ReaderList): ReaderList {
+  if (progress.state !== 'trial') return readerList;
 
   const hasSpoken = (reader: ReaderFacts): boolean =>
     !reader.wasCutOff || hasLeft(reader) || isRejection(reader.proposed);
-  const readers = census.readers.filter((reader) => hasSpoken(reader) || !isNamed(progress, reader.id));
-  return { ...census, readers };
+  const readers = readerList.readers.filter((reader) => hasSpoken(reader) || !isNamed(progress, reader.id));
+  return { ...readerList, readers };
 }
 
 /** Looks for a trial reader that has crashed or hangs. */

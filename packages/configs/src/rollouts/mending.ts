@@ -1,7 +1,7 @@
 /** Keeps a trial going in each service: where its readers have left or get no calls, others take their place. */
 import { hashReader, isNamed, type TrialGroup } from '../progress/progress.ts';
 import type { ReaderFacts } from '../readers/facts.ts';
-import { hasLeft, isConcerned } from '../readers/standing.ts';
+import { hasLeft, isConcerned } from '../readers/status.ts';
 import type { Decision, Situation } from './decide.ts';
 import { hold } from './evidence.ts';
 import * as reasons from './reasons.ts';
@@ -15,20 +15,20 @@ const isWornOut = ({ repeats = 0 }: TrialGroup): boolean => repeats >= REPEATS_M
 const mayTry = (reader: ReaderFacts): boolean => isConcerned(reader) && reader.proposed !== 'refused';
 
 /** Returns whether any instance of a group tries the value. A reader that has deregistered its instance no longer does. */
-export function isOccupied({ progress, cohorts }: Situation, group: TrialGroup): boolean {
-  const readers = [...(cohorts.get(toGroupKey(group))?.instances.values() ?? [])].flat();
+export function isOccupied({ progress, readerGroups }: Situation, group: TrialGroup): boolean {
+  const readers = [...(readerGroups.get(toGroupKey(group))?.instances.values() ?? [])].flat();
   return readers.some((reader) => mayTry(reader) && isNamed(progress, reader.id));
 }
 
-function hasSpares({ progress, cohorts }: Situation, group: TrialGroup): boolean {
-  const cohort = cohorts.get(toGroupKey(group));
-  return cohort !== undefined && listSpares(progress, cohort).length > 0;
+function hasSpares({ progress, readerGroups }: Situation, group: TrialGroup): boolean {
+  const readerGroup = readerGroups.get(toGroupKey(group));
+  return readerGroup !== undefined && listSpares(progress, readerGroup).length > 0;
 }
 
 /** Looks for trial readers that have left in order. A service that has none left needs others, or its trial would show nothing. */
 export function findMending(situation: Situation): Decision | undefined {
-  const { progress, census } = situation;
-  const staying = new Map(census.readers.filter(mayTry).map((reader) => [hashReader(reader.id), reader]));
+  const { progress, readerList } = situation;
+  const staying = new Map(readerList.readers.filter(mayTry).map((reader) => [hashReader(reader.id), reader]));
 
   // A reader without a service may have registered an instance since, and goes on with its trial.
   const isEmpty = (group: TrialGroup): boolean =>
@@ -80,6 +80,8 @@ export function findUntried(situation: Situation): Decision | undefined {
 function isDeserted(situation: Situation, group: TrialGroup): boolean {
   if (group.service === undefined || isOccupied(situation, group)) return false;
 
-  const present = situation.census.readers.filter((reader) => !hasLeft(reader) && isMember(reader, group));
+  const present = situation.readerList.readers.filter(
+    (reader) => !hasLeft(reader) && isMember(reader, group),
+  );
   return present.length === 0 || present.some(mayTry);
 }

@@ -22,10 +22,10 @@ function listPauses(rounds: readonly (readonly [nowMs: number, silent: number])[
       (_, at) =>
         ({ id: `r${at}`, presence: 'connected', current: at < silent ? 'pending' : 'taken' }) as ReaderFacts,
     );
-    const census = { readers, unknown: [], isReconnecting: false };
-    const waits = listWaits(PROMOTED, census);
+    const readerList = { readers, unknown: [], isReconnecting: false };
+    const waits = listWaits(PROMOTED, readerList);
     const timing = advanceTiming(before, PROMOTED, waits, nowMs);
-    const pauseMs = choosePauseMs({ progress: PROMOTED, census, waits, timing }, before);
+    const pauseMs = choosePauseMs({ progress: PROMOTED, readerList, waits, timing }, before);
     before = timing;
     return pauseMs;
   });

@@ -11,14 +11,14 @@ const PAUSE_MS_PER_READER = 0.01;
 
 /** `before` is the timing of the previous round. */
 export function choosePauseMs(
-  { progress, census, timing, waits }: Pick<Situation, 'progress' | 'census' | 'timing' | 'waits'>,
+  { progress, readerList, timing, waits }: Pick<Situation, 'progress' | 'readerList' | 'timing' | 'waits'>,
   before: Timing | undefined,
 ): number {
-  const leastMs = Math.max(PAUSE_MS.least, census.readers.length * PAUSE_MS_PER_READER);
+  const leastMs = Math.max(PAUSE_MS.least, readerList.readers.length * PAUSE_MS_PER_READER);
   const isSteady = progress.state === 'trial' || waits.readers.some(({ kind }) => kind === 'busy');
   if (isSteady) return Math.max(leastMs, PAUSE_MS.most);
 
-  const backoffMs = Math.min((timing.nowMs - timing.turnSinceMs) * PAUSE_PART, PAUSE_MS.most);
+  const backoffMs = Math.min((timing.nowMs - timing.waitingSinceMs) * PAUSE_PART, PAUSE_MS.most);
   const untilLastMs = Math.max(PAUSE_MS.least, estimateRestMs(timing, before));
   return Math.min(Math.max(leastMs, backoffMs), untilLastMs);
 }

@@ -1,7 +1,7 @@
 /** Answers clients about changes, with their permissions. */
 import { type ConfigHiding, type ConfigRollout, type ConfigRolloutPatch, KvError } from '@muster/contract';
 import type { EtcdCallOptions } from '@muster/kv';
-import { hasLeft, summarizeFinally } from '../readers/standing.ts';
+import { hasLeft, summarizeFinally } from '../readers/status.ts';
 import type { CommandHost, WriteOptions, WriteOutcome } from '../store/drafting/commands.ts';
 import { describeLayer, type LayerId } from '../store/layer-id.ts';
 import type { StoreParts } from '../store/parts.ts';
@@ -61,16 +61,21 @@ export class RolloutRequests {
     const { until, ...patience } = options.wait ?? DEFAULT_WAIT;
     const ms = until === 'offered' ? DEFAULT_WAIT.ms : patience.ms;
     const revision = table.records.markerRevision;
-    const census = await this.#rollouts.confirm(written.layers, revision, { ...patience, ms }, call.caller);
+    const readerList = await this.#rollouts.confirm(
+      written.layers,
+      revision,
+      { ...patience, ms },
+      call.caller,
+    );
     const rollout = describeUnchanged(
       written.layers,
-      summarizeFinally(census, written.layers),
+      summarizeFinally(readerList, written.layers),
       store.clock.wallMs(),
     );
     if (!options.now) return rollout;
 
     // A kill switch that has failed because it is hidden must fail again.
-    const running = census.readers.filter((reader) => !hasLeft(reader));
+    const running = readerList.readers.filter((reader) => !hasLeft(reader));
     const hidden = await findHidingOfRepetition(this.#parts, written.layers, running);
     return { ...rollout, now: true, ...(hidden.length > 0 && { hidden }) };
   }

@@ -90,7 +90,7 @@ export class ConfigRollouts {
   }
 
   /**
-   * Takes a census that shows whether the readers of layers have their promoted values, for a write that changes nothing. It waits a bounded time for
+   * Gathers a list that shows whether the readers of layers have their promoted values, for a write that changes nothing. It waits a bounded time for
    * readers that are about to confirm them.
    */
   async confirm(layers: readonly LayerId[], revision: number, { ms, signal }: Patience, client?: ClientId) {
@@ -98,14 +98,15 @@ export class ConfigRollouts {
     const startMs = clock.nowMs();
 
     for (;;) {
-      const census = await this.#host.readers.gather({ layers, revision }, client);
-      const { readers } = listWaits(PROMOTED, census);
-      const isComing = census.isReconnecting || readers.some(({ reader }) => reader.presence === 'connected');
+      const readerList = await this.#host.readers.gather({ layers, revision }, client);
+      const { readers } = listWaits(PROMOTED, readerList);
+      const isComing =
+        readerList.isReconnecting || readers.some(({ reader }) => reader.presence === 'connected');
       const isSlow = readers.some(({ kind }) => kind === 'slow');
 
       const waitedMs = clock.nowMs() - startMs;
       const leftMs = (isSlow ? ms : Math.min(ms, PATIENCE_MS.silent)) - waitedMs;
-      if (!isComing || leftMs <= 0 || signal?.aborted) return census;
+      if (!isComing || leftMs <= 0 || signal?.aborted) return readerList;
 
       await sleep(clock, Math.min(leftMs, POLL_MS, 1 + waitedMs), signal);
     }
@@ -161,8 +162,8 @@ export class ConfigRollouts {
 
   async #describeLive(change: ChangeRecord): Promise<ConfigRollout> {
     const { id, layers, modRevision } = change;
-    const census = await this.#host.readers.gather({ layers, rollout: id, revision: modRevision });
-    return describeLive(change, census);
+    const readerList = await this.#host.readers.gather({ layers, rollout: id, revision: modRevision });
+    return describeLive(change, readerList);
   }
 
   /** Throws CONFLICT if the record is gone, although the change was not done. */

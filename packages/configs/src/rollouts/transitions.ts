@@ -2,7 +2,7 @@
 
 import { endProgress } from '../progress/plan.ts';
 import type { ChangeProgress } from '../progress/progress.ts';
-import { hasLeft, isConcerned, summarize, summarizeFinally } from '../readers/standing.ts';
+import { hasLeft, isConcerned, summarize, summarizeFinally } from '../readers/status.ts';
 import { omitUndefined } from '../store/history.ts';
 import { noteAffected, noteUnaltered, omitUnaltered } from './affected.ts';
 import type { EndDecision, Situation } from './decide.ts';
@@ -21,11 +21,11 @@ export function planStep(
   rankings: Rankings,
   wallMs: number,
 ): ChangeProgress {
-  const { progress, cohorts } = situation;
+  const { progress, readerGroups } = situation;
   const step = progress.step + 1;
   const earlier = new Map(addUpSteps(situation).map((group) => [toGroupKey(group), group]));
 
-  const trial = chooseTrial(progress, cohorts, step, rankings).map((group) => {
+  const trial = chooseTrial(progress, readerGroups, step, rankings).map((group) => {
     const { calls, errors } = earlier.get(toGroupKey(group)) ?? {};
     return { ...group, ...omitUndefined({ calls, errors }) };
   });
@@ -39,7 +39,7 @@ export function planMending(
   passOver: readonly string[],
 ): ChangeProgress {
   const progress = takeOffTrial(situation.progress, passOver);
-  const chosen = chooseTrial(progress, situation.cohorts, progress.step, rankings);
+  const chosen = chooseTrial(progress, situation.readerGroups, progress.step, rankings);
   const groups = new Map(chosen.map((group) => [toGroupKey(group), group]));
 
   for (const before of progress.trial) {
@@ -68,7 +68,7 @@ export function planEnd(
   ending: EndDecision,
   wallMs: number,
 ): ChangeProgress {
-  const { census, waits } = situation;
+  const { readerList, waits } = situation;
   const { state, reason, isHeld } = ending;
   const tried = { ...noteReaders(situation, layers), trial: addUpSteps(situation) };
   const ended = {
@@ -77,23 +77,23 @@ export function planEnd(
     ...(state !== 'refused' && { evidence: describeEvidence(tried) }),
   };
 
-  const isUnread = state === 'promoted' && census.readers.every(hasLeft);
+  const isUnread = state === 'promoted' && readerList.readers.every(hasLeft);
   const isDone = state === 'refused' || (isUnread && waits.missing.length === 0);
-  return isDone ? { ...ended, done: true, outcome: summarize(census, layers) } : ended;
+  return isDone ? { ...ended, done: true, outcome: summarize(readerList, layers) } : ended;
 }
 
-export function planFinish({ progress, census }: Situation, layers: Layers): ChangeProgress {
-  return { ...progress, done: true, outcome: summarizeFinally(omitUnaltered(progress, census), layers) };
+export function planFinish({ progress, readerList }: Situation, layers: Layers): ChangeProgress {
+  return { ...progress, done: true, outcome: summarizeFinally(omitUnaltered(progress, readerList), layers) };
 }
 
-function noteReaders({ progress, census }: Situation, layers: Layers): ChangeProgress {
+function noteReaders({ progress, readerList }: Situation, layers: Layers): ChangeProgress {
   const names = layers.map(({ name }) => name);
   const { ignored: before, ...rest } = noteAffected(
-    noteUnaltered(progress, census.readers),
+    noteUnaltered(progress, readerList.readers),
     names,
-    census.readers,
+    readerList.readers,
   );
-  const accepted = census.readers.filter((reader) => isConcerned(reader) && hasAccepted(reader));
+  const accepted = readerList.readers.filter((reader) => isConcerned(reader) && hasAccepted(reader));
   const ignored = accepted.length > 0 ? listIgnored(layers, accepted) : before;
   return ignored?.length ? { ...rest, ignored } : rest;
 }

@@ -8,7 +8,7 @@ import {
   type TrialGroup,
 } from '../progress/progress.ts';
 import type { ReaderFacts } from '../readers/facts.ts';
-import { isConcerned } from '../readers/standing.ts';
+import { isConcerned } from '../readers/status.ts';
 
 /** The limit on the readers that one record names, which keeps it small. */
 const TRIAL_READERS_MAX = 4000;
@@ -17,7 +17,7 @@ const NAMES_MAX = 10;
 export type GroupName = Pick<TrialGroup, 'ns' | 'lane' | 'service'>;
 
 /** The connected readers of one service whose value a change alters. */
-export type Cohort = {
+export type ReaderGroup = {
   readonly name: GroupName;
   /** The subscriptions of each instance, by its id. Where there is no service, each reader counts as an instance. */
   readonly instances: Map<string, ReaderFacts[]>;
@@ -45,51 +45,56 @@ export function isMember(reader: ReaderFacts, group: GroupName): boolean {
 }
 
 /** Groups the readers by `toGroupKey`. A trial reader stays in its group while its connection is lost. */
-export function listCohorts(progress: ChangeProgress, readers: readonly ReaderFacts[]): Map<string, Cohort> {
-  const cohorts = new Map<string, Cohort>();
+export function listReaderGroups(
+  progress: ChangeProgress,
+  readers: readonly ReaderFacts[],
+): Map<string, ReaderGroup> {
+  const readerGroups = new Map<string, ReaderGroup>();
   for (const reader of readers) {
     if (!isConcerned(reader)) continue;
     if (reader.presence !== 'connected' && !isNamed(progress, reader.id)) continue;
 
     for (const { name, instance } of listPlaces(reader)) {
       const key = toGroupKey(name);
-      const cohort = cohorts.getOrInsertComputed(key, () => ({ name, instances: new Map() }));
+      const readerGroup = readerGroups.getOrInsertComputed(key, () => ({ name, instances: new Map() }));
 
-      const others = cohort.instances.get(instance);
+      const others = readerGroup.instances.get(instance);
       if (others) others.push(reader);
-      else cohort.instances.set(instance, [reader]);
+      else readerGroup.instances.set(instance, [reader]);
     }
   }
-  return cohorts;
+  return readerGroups;
 }
 
-/** Returns the instances of a cohort whose readers have all accepted the change. */
-export function listCandidates({ instances }: Cohort): string[] {
+/** Returns the instances of a group whose readers have all accepted the change. */
+export function listCandidates({ instances }: ReaderGroup): string[] {
   return [...instances].filter(([, readers]) => readers.every(hasAccepted)).map(([instance]) => instance);
 }
 
-/** Returns the candidates of a cohort that have not had the value yet. */
-export function listSpares(progress: ChangeProgress, cohort: Cohort): string[] {
+/** Returns the candidates of a group that have not had the value yet. */
+export function listSpares(progress: ChangeProgress, readerGroup: ReaderGroup): string[] {
   const isFresh = ({ id }: ReaderFacts): boolean => !isNamed(progress, id) && !isPassedOver(progress, id);
-  return listCandidates(cohort).filter((instance) => cohort.instances.get(instance)?.every(isFresh));
+  return listCandidates(readerGroup).filter((instance) =>
+    readerGroup.instances.get(instance)?.every(isFresh),
+  );
 }
 
 /** The readers of a trial while they are being chosen. One process can be an instance of several services, and counts in each. */
 class TrialChooser {
   readonly #progress: ChangeProgress;
-  readonly #cohorts: ReadonlyMap<string, Cohort>;
+  readonly #readerGroups: ReadonlyMap<string, ReaderGroup>;
   readonly #percent: number;
   readonly #readers = new Set<string>();
   /** The instances of each group that have a chosen reader. */
   readonly #tried = new Map<string, Set<string>>();
 
   /** Begins with the trial readers of `progress` that are still there. */
-  constructor(progress: ChangeProgress, cohorts: ReadonlyMap<string, Cohort>, step: number) {
+  constructor(progress: ChangeProgress, readerGroups: ReadonlyMap<string, ReaderGroup>, step: number) {
     this.#progress = progress;
-    this.#cohorts = cohorts;
+    this.#readerGroups = readerGroups;
     this.#percent = progress.plan.steps[step - 1] as number;
 
-    const readers = [...cohorts.values()].flatMap(({ instances }) => [...instances.values()].flat());
+    const readers = [...readerGroups.values()].flatMap(({ instances }) => [...instances.values()].flat());
     this.#add(readers.filter(({ id, proposed }) => isNamed(progress, id) && proposed !== 'refused'));
   }
 
@@ -99,7 +104,7 @@ class TrialChooser {
     for (const instance of candidates) {
       if (this.count(key) >= wanted || this.#readers.size >= TRIAL_READERS_MAX) return;
 
-      const readers = this.#cohorts.get(key)?.instances.get(instance) ?? [];
+      const readers = this.#readerGroups.get(key)?.instances.get(instance) ?? [];
       if (readers.some(({ id }) => isPassedOver(this.#progress, id))) continue;
       if (this.#hasRoomFor(readers)) this.#add(readers);
     }
@@ -113,7 +118,7 @@ class TrialChooser {
   /** Returns the groups that have trial readers. */
   listGroups(): TrialGroup[] {
     return [...this.#tried].map(([key, tried]) => {
-      const { name, instances } = this.#cohorts.get(key) as Cohort;
+      const { name, instances } = this.#readerGroups.get(key) as ReaderGroup;
       const ids = [...tried].flatMap((instance) => instances.get(instance) ?? []).map(({ id }) => id);
       const readers = [...new Set(ids)].filter((id) => this.#readers.has(id)).map(hashReader);
       const names = [...tried].slice(0, NAMES_MAX);
@@ -122,7 +127,7 @@ class TrialChooser {
   }
 
   #findQuota(key: string): number {
-    const size = this.#cohorts.get(key)?.instances.size ?? 0;
+    const size = this.#readerGroups.get(key)?.instances.size ?? 0;
     return Math.max(1, Math.floor((size * this.#percent) / 100));
   }
 
@@ -154,11 +159,11 @@ class TrialChooser {
 /** Returns the groups of a step: the trial readers that are still there, and further ones from the front of each group's `ranking`. */
 export function chooseTrial(
   progress: ChangeProgress,
-  cohorts: ReadonlyMap<string, Cohort>,
+  readerGroups: ReadonlyMap<string, ReaderGroup>,
   step: number,
   rankings: ReadonlyMap<string, readonly string[]>,
 ): TrialGroup[] {
-  const selection = new TrialChooser(progress, cohorts, step);
+  const selection = new TrialChooser(progress, readerGroups, step);
 
   // Every service gets its first instance before a large one can use up the record.
   for (const [key, candidates] of rankings) selection.fill(key, candidates, 1);

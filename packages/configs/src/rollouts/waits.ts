@@ -5,8 +5,8 @@
 
 import { type ChangeProgress, hashReader, isNamed, isOpen } from '../progress/progress.ts';
 import { SILENCE_MS } from '../readers/absent-members.ts';
-import type { Census, ReaderFacts } from '../readers/facts.ts';
-import { hasLeft, isConcerned } from '../readers/standing.ts';
+import type { ReaderFacts, ReaderList } from '../readers/facts.ts';
+import { hasLeft, isConcerned } from '../readers/status.ts';
 import { TRIAL_LEASE_MS } from '../readers/trial-leases.ts';
 
 export const PATIENCE_MS = {
@@ -31,7 +31,7 @@ export type Waits = {
   readonly readers: readonly ReaderWait[];
   /** The trial readers that no server knows, each as its hash. */
   readonly missing: readonly string[];
-  /** The reasons for which the census may lack readers. */
+  /** The reasons for which the list may lack readers. */
   readonly gaps: readonly string[];
 };
 
@@ -42,7 +42,7 @@ export type Timing = {
   /** Identifies the state and the step, and changes when a step begins again. */
   readonly phase: string;
   /** When the phase began, a reader was last busy with another change, or the time of the step last ran. */
-  readonly turnSinceMs: number;
+  readonly waitingSinceMs: number;
   /** Since when only silent readers have held the phase up. */
   readonly quietSinceMs: number;
   /** When all trial readers had taken the value, which starts the time of the step. It moves on while one of them is in doubt. */
@@ -51,18 +51,18 @@ export type Timing = {
   readonly silentSinceMs: ReadonlyMap<string, number>;
 };
 
-export function listWaits(progress: ChangeProgress, census: Census): Waits {
+export function listWaits(progress: ChangeProgress, readerList: ReaderList): Waits {
   const findKind = isOpen(progress) ? findKindWhileOpen : findKindAfterEnd;
   const readers: ReaderWait[] = [];
-  for (const reader of census.readers) {
+  for (const reader of readerList.readers) {
     const kind = findKind(progress, reader);
     if (kind) readers.push({ reader, kind });
   }
 
   // A change that was not promoted has only reached the readers that its record names.
   const concernsAll = isOpen(progress) || progress.state === 'promoted';
-  const gaps = [...census.unknown, ...(census.isReconnecting ? ['reconnecting readers'] : [])];
-  return { readers, missing: listMissing(progress, census), gaps: concernsAll ? gaps : [] };
+  const gaps = [...readerList.unknown, ...(readerList.isReconnecting ? ['reconnecting readers'] : [])];
+  return { readers, missing: listMissing(progress, readerList), gaps: concernsAll ? gaps : [] };
 }
 
 function findKindWhileOpen(progress: ChangeProgress, reader: ReaderFacts): ReaderWait['kind'] | undefined {
@@ -93,7 +93,7 @@ function findKindAfterEnd(progress: ChangeProgress, reader: ReaderFacts): Reader
 const needsTime = (answer: ReaderFacts['proposed' | 'current']) =>
   answer === 'checking' || answer === 'taking';
 
-function listMissing({ state, trial }: ChangeProgress, { readers }: Census): string[] {
+function listMissing({ state, trial }: ChangeProgress, { readers }: ReaderList): string[] {
   if (state === 'promoted' || trial.length === 0) return [];
 
   const known = new Set(readers.map(({ id }) => hashReader(id)));
@@ -121,7 +121,7 @@ export function advanceTiming(
 
   const isBusy = waits.readers.some(({ kind }) => kind === 'busy');
   const isWatching = progress.state === 'trial' && measureOvertimeMs(progress, { nowMs, watchedSinceMs }) < 0;
-  const hasTurnMoved = isBusy || (isWatching && haveAllTaken);
+  const isWaitReset = isBusy || (isWatching && haveAllTaken);
   const isQuiet = !isWatching && waits.readers.every(({ kind }) => kind === 'silent');
 
   const silent = waits.readers.filter(({ kind }) => kind === 'silent').map(({ reader }) => reader.id);
@@ -129,7 +129,7 @@ export function advanceTiming(
   return {
     nowMs,
     phase,
-    turnSinceMs: same && !hasTurnMoved ? same.turnSinceMs : nowMs,
+    waitingSinceMs: same && !isWaitReset ? same.waitingSinceMs : nowMs,
     quietSinceMs: same && isQuiet ? same.quietSinceMs : nowMs,
     watchedSinceMs,
     silentSinceMs: new Map(keys.map((key) => [key, before?.silentSinceMs.get(key) ?? nowMs])),
@@ -157,6 +157,6 @@ export function measureSilenceMs({ nowMs, silentSinceMs }: Timing, key: string):
 }
 
 /** The time for which a step is watched does not count. */
-export function isOutOfTime({ nowMs, turnSinceMs }: Timing): boolean {
-  return nowMs - turnSinceMs >= PATIENCE_MS.slow;
+export function isOutOfTime({ nowMs, waitingSinceMs }: Timing): boolean {
+  return nowMs - waitingSinceMs >= PATIENCE_MS.slow;
 }

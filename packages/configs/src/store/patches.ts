@@ -16,7 +16,7 @@ const POLL_MS = 50;
 /** Is thrown to leave the writer while another change has the layer. */
 class LayerIsBusy extends Error {}
 
-type Turn = {
+type QueueOptions = {
   /** Tells whether the patch has to wait for the end of this open change of its layer. */
   readonly yieldsTo: (open: ChangeRecord) => boolean;
   readonly signal: AbortSignal | undefined;
@@ -26,10 +26,10 @@ type Turn = {
  * Calls `write` until the layer is free at the moment of the write, which `requireFree` checks. A patch that replaced an open change would
  * undo it, and one that built on it would share its fate. Rejects with CONFLICT if the layer stays busy.
  */
-export async function writeInTurn<T>(
+export async function writeQueued<T>(
   { table, store: { clock } }: StoreParts,
   id: LayerId,
-  { yieldsTo, signal }: Turn,
+  { yieldsTo, signal }: QueueOptions,
   write: (requireFree: () => void) => Promise<T>,
 ): Promise<T> {
   const endMs = clock.nowMs() + QUEUE_MS;

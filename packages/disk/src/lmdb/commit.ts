@@ -1,31 +1,35 @@
-/** Commits a layer of changes to LMDB, together with its tag. */
+/** Commits a write set of changes to LMDB, together with its applied index. */
 import { mark } from '@muster/base';
 import type { KeyFilter } from './key-filter.ts';
 import type { WriteSet } from './overlay.ts';
-import { putRecord, putTag } from './records.ts';
+import { putAppliedIndex, putRecord } from './records.ts';
 import { ensureRoom, type LmdbEnvironment } from './schema.ts';
 
-/** A layer this large contains one huge unit and is written in slices: 600,000 changes take a second. */
+/** A write set this large contains one huge unit and is written in slices: 600,000 changes take a second. */
 export const SLICED_CHANGES_MIN = 10_000;
 const SLICE_CHANGES = 1000;
 
-/** Writes a layer as one LMDB transaction, and adds its keys to `filter`. Resolves when it is on disk. */
-export async function writeLayer(
+/** Writes a write set as one LMDB transaction, and adds its keys to `filter`. Resolves when it is on disk. */
+export async function commitWriteSet(
   environment: LmdbEnvironment,
-  layer: WriteSet,
+  writeSet: WriteSet,
   filter: KeyFilter,
 ): Promise<void> {
   // LMDB copies on write, so allow a leaf and a branch page for each change.
-  await ensureRoom(environment.path, 2 * layer.bytes, 2 * layer.changes);
-  const steps = putLayer(environment, layer, filter);
-  if (layer.changes >= SLICED_CHANGES_MIN) await inLongTransaction(environment, steps);
+  await ensureRoom(environment.path, 2 * writeSet.bytes, 2 * writeSet.changes);
+  const steps = putWriteSet(environment, writeSet, filter);
+  if (writeSet.changes >= SLICED_CHANGES_MIN) await inLongTransaction(environment, steps);
   else await inTransaction(environment, () => [...steps]);
 }
 
-function* putLayer(environment: LmdbEnvironment, layer: WriteSet, filter: KeyFilter): Generator<undefined> {
+function* putWriteSet(
+  environment: LmdbEnvironment,
+  writeSet: WriteSet,
+  filter: KeyFilter,
+): Generator<undefined> {
   let puts = 0;
   for (const [number, database] of environment.tables.entries()) {
-    const table = layer.table(number);
+    const table = writeSet.table(number);
     if (!table) continue;
     for (const [key, change] of table.entries()) {
       if (change === null) database.remove(key);
@@ -34,7 +38,7 @@ function* putLayer(environment: LmdbEnvironment, layer: WriteSet, filter: KeyFil
       if (++puts % SLICE_CHANGES === 0) yield;
     }
   }
-  putTag(environment, layer.tag as number);
+  putAppliedIndex(environment, writeSet.appliedIndex as number);
 }
 
 /**
@@ -42,7 +46,7 @@ function* putLayer(environment: LmdbEnvironment, layer: WriteSet, filter: KeyFil
  * step throws.
  */
 async function inLongTransaction({ root }: LmdbEnvironment, steps: Iterator<undefined>): Promise<void> {
-  mark('disk: layer-written-in-slices');
+  mark('disk: write-set-written-in-slices');
   const { env } = root as unknown as { readonly env: { writeTxn: unknown } };
   await settled(
     root.childTransaction(async () => {

@@ -30,15 +30,15 @@ test('however many views are asked for, LMDB has slots for readers left, and eac
   const engine = openEngine(directory, { flushDelayMs: 1 });
   const key = utf8('k');
   const asked: Promise<void>[] = [];
-  for (let tag = 1; tag <= 300; tag++) {
-    engine.put('keys', key, utf8(String(tag)));
-    engine.commit(tag);
+  for (let appliedIndex = 1; appliedIndex <= 300; appliedIndex++) {
+    engine.put('keys', key, utf8(String(appliedIndex)));
+    engine.commit(appliedIndex);
     const opened = called<EngineView>((done) => engine.view(done));
     const isOver = async (view: EngineView): Promise<void> => {
-      assert.ok(view.tag >= tag);
+      assert.ok(view.appliedIndex >= appliedIndex);
       for (let i = 0; i < 5; i++) {
         await new Promise((resolve) => setImmediate(resolve));
-        assert.equal(utf8Text(view.get('keys', key) as Uint8Array), String(view.tag));
+        assert.equal(utf8Text(view.get('keys', key) as Uint8Array), String(view.appliedIndex));
       }
       view.close();
     };
@@ -124,7 +124,7 @@ test('closed at any moment of a defragmentation, it is closed once that is over'
     await engine.close();
     assert.match(await outcome, /^done$|closed/);
     const again = openEngine(`${root}/kv`);
-    assert.equal(again.flushedTag, 2);
+    assert.equal(again.flushedIndex, 2);
     assert.equal([...again.iterate('keys')].length, 301);
     await again.close();
     rmSync(root, { recursive: true });

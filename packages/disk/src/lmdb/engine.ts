@@ -5,7 +5,7 @@ import type { Bounds, Engine, EngineView, Table, TableRow } from '@muster/kv';
 import { isFull } from '../fs/fs.ts';
 import { deleteLong, getLong, isLong, iterateWithLong, putLong } from './long-keys.ts';
 import { copyWithChecksums } from './migration.ts';
-import { putTag, type ReadTransaction } from './records.ts';
+import { putAppliedIndex, type ReadTransaction } from './records.ts';
 import {
   type FileOptions,
   FORMAT_VERSION,
@@ -57,8 +57,8 @@ export class LmdbEngine implements Engine {
     this.#onDamage = listener;
   }
 
-  get flushedTag(): number {
-    return this.store.flushedTag;
+  get flushedIndex(): number {
+    return this.store.flushedIndex;
   }
 
   get pendingBytes(): number {
@@ -92,8 +92,8 @@ export class LmdbEngine implements Engine {
     return iterateWithLong(this.store, tableNumber(table), bounds);
   }
 
-  commit(tag: number): void {
-    this.store.commit(tag);
+  commit(appliedIndex: number): void {
+    this.store.commit(appliedIndex);
   }
 
   suspendUnit(): void {
@@ -136,7 +136,7 @@ export class LmdbEngine implements Engine {
     const view = new LmdbView({
       environment,
       transaction: root.useReadTransaction() as unknown as ReadTransaction,
-      tag: this.store.flushedTag,
+      appliedIndex: this.store.flushedIndex,
       onClose: () => {
         this.#views.delete(view);
         this.#closeRetired(environment);
@@ -222,7 +222,7 @@ function buildDataFile(directory: string, options: FileOptions, old?: LmdbEnviro
     try {
       const target = openEnvironment(path, options);
       built = target;
-      target.root.transactionSync(() => putTag(target, 0));
+      target.root.transactionSync(() => putAppliedIndex(target, 0));
       if (old) copyWithChecksums(old, target);
     } finally {
       // All transactions were synchronous, so there is nothing to wait for.

@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { utf8 } from '@muster/base';
 import { type OldRecord, writeOldFile } from '../testing/old-file.ts';
 import { DATA_FILE, openEngine } from './engine.ts';
-import { TAG_KEY } from './records.ts';
+import { APPLIED_INDEX_KEY } from './records.ts';
 import { encodeNumber, FORMAT_VERSION } from './schema.ts';
 
 /** These take more than one transaction. */
@@ -19,14 +19,14 @@ async function writeOld(t: TestContext, version: 1 | 2): Promise<{ root: string;
   const root = mkdtempSync(`${tmpdir()}/muster-migration-`);
   t.after(() => rmSync(root, { recursive: true }));
   const records = ROWS.map((row): OldRecord => ['revisions', ...row]);
-  await writeOldFile(`${root}/kv`, version, [...records, ['system', TAG_KEY, encodeNumber(7)]]);
+  await writeOldFile(`${root}/kv`, version, [...records, ['system', APPLIED_INDEX_KEY, encodeNumber(7)]]);
   return { root, directory: `${root}/kv` };
 }
 
 async function assertOpensWhole(directory: string): Promise<void> {
   const engine = openEngine(directory);
   assert.equal(engine.store.environment.version, FORMAT_VERSION);
-  assert.equal(engine.flushedTag, 7);
+  assert.equal(engine.flushedIndex, 7);
   assert.deepEqual([...engine.iterate('revisions')], ROWS);
   await engine.close();
   assert.deepEqual(readdirSync(directory).sort(), ['data.mdb', 'data.mdb-lock']);

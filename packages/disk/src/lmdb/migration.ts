@@ -1,7 +1,7 @@
 /** Copies a data file of the format versions 1 and 2, whose records have no checksums, into one of the current format. */
 import { statfsSync } from 'node:fs';
 import { DataDamaged } from './damage.ts';
-import { putRecord, TAG_KEY } from './records.ts';
+import { APPLIED_INDEX_KEY, putRecord } from './records.ts';
 import { checkRoom, fileBytes, type LmdbEnvironment, NUMBER_BYTES, SYSTEM } from './schema.ts';
 
 /** A transaction ends at this size, which bounds the memory of a migration. */
@@ -41,11 +41,11 @@ function putBatch(target: LmdbEnvironment, records: Iterator<OldRecord>): boolea
 function* readOldRecords({ tables, path }: LmdbEnvironment): Generator<OldRecord> {
   for (const [table, database] of tables.entries()) {
     if (table === SYSTEM) {
-      const tag = database.getBinary(TAG_KEY);
-      // One changed bit turns version 3 into 2. The tag's checksum then gives the file away.
-      if (tag && tag.length !== NUMBER_BYTES)
+      const appliedIndex = database.getBinary(APPLIED_INDEX_KEY);
+      // One changed bit turns version 3 into 2. The applied index's checksum then gives the file away.
+      if (appliedIndex && appliedIndex.length !== NUMBER_BYTES)
         throw new DataDamaged(`${path} is damaged (its format version does not fit its records)`);
-      if (tag) yield { table, key: TAG_KEY, value: tag };
+      if (appliedIndex) yield { table, key: APPLIED_INDEX_KEY, value: appliedIndex };
       continue;
     }
     for (const key of database.getKeys({ start: Uint8Array.of(0) }) as Iterable<Uint8Array>) {

@@ -7,15 +7,15 @@ import { type OverlayValue, WriteSet } from './overlay.ts';
 const keyAt = (index: number): string => String(index).padStart(6, '0');
 
 test('the first read after a long deletion does not sort all its keys', (t) => {
-  const layer = new WriteSet();
-  for (let i = 0; i < 20_000; i++) layer.set(0, keyAt(i), null);
+  const writeSet = new WriteSet();
+  for (let i = 0; i < 20_000; i++) writeSet.set(0, keyAt(i), null);
   const insertions = t.mock.method(BTreeModule.default.prototype, 'set');
-  assert.equal(layer.table(0)?.keys('', undefined, false).next().value, keyAt(0));
+  assert.equal(writeSet.table(0)?.keys('', undefined, false).next().value, keyAt(0));
   assert.ok(insertions.mock.callCount() <= 1024, `${insertions.mock.callCount()} keys were sorted`);
 });
 
-function assertHolds(layer: WriteSet, expected: ReadonlyMap<string, OverlayValue>, prng: Prng): void {
-  const table = layer.table(0);
+function assertHolds(writeSet: WriteSet, expected: ReadonlyMap<string, OverlayValue>, prng: Prng): void {
+  const table = writeSet.table(0);
   assert.ok(table);
   assert.deepEqual(new Map(table.entries()), expected);
   for (let i = 0; i < 12_000; i++) assert.deepEqual(table.get(keyAt(i)), expected.get(keyAt(i)));
@@ -29,25 +29,25 @@ function assertHolds(layer: WriteSet, expected: ReadonlyMap<string, OverlayValue
   }
 }
 
-test('a large layer of mostly ascending keys reads like a sorted map, also after its open unit is split off', () => {
+test('a large write set of mostly ascending keys reads like a sorted map, also after its open unit is split off', () => {
   const prng = new Prng('overlay');
-  const layer = new WriteSet();
+  const writeSet = new WriteSet();
   const write = (from: number, to: number): Map<string, OverlayValue> => {
     const written = new Map<string, OverlayValue>();
     for (let i = from; i < to; i++) {
       const key = keyAt(i % 5 === 0 ? prng.uint32() % (2 * i + 1) : 2 * i);
       const change = i % 3 === 0 ? null : Uint8Array.from({ length: i % 70 }, (_, at) => i + at);
-      layer.set(0, key, change);
+      writeSet.set(0, key, change);
       written.set(key, change);
     }
     return written;
   };
   const sealed = write(0, 3000);
-  layer.seal(1, 1);
+  writeSet.seal(1, 1);
   const open = write(3000, 5000);
-  assertHolds(layer, new Map([...sealed, ...open]), prng);
-  assertHolds(layer.splitOpen(), open, prng);
-  assertHolds(layer, sealed, prng);
+  assertHolds(writeSet, new Map([...sealed, ...open]), prng);
+  assertHolds(writeSet.splitOpen(), open, prng);
+  assertHolds(writeSet, sealed, prng);
   const again = write(2500, 5500);
-  assertHolds(layer, new Map([...sealed, ...again]), prng);
+  assertHolds(writeSet, new Map([...sealed, ...again]), prng);
 });

@@ -1,4 +1,4 @@
-/** Writes that LMDB does not have yet, in layers: the newest takes writes, the others wait to be committed. */
+/** Writes that LMDB does not have yet, in write sets: the newest takes writes, the others wait to be committed. */
 import { binaryString, fromBinaryString, mark } from '@muster/base';
 import type { TableRow } from '@muster/kv';
 import BTreeModule from 'sorted-btree';
@@ -104,7 +104,7 @@ class Run {
 }
 
 /** The changes to one table, by binary key. Sorted only as far as someone iterates. */
-class TableLayer {
+class TableWrites {
   /** A key is either here or in `#run`. */
   readonly #changes = new Map<string, OverlayValue>();
   readonly #run = new Run();
@@ -214,19 +214,19 @@ type OpenChange = {
 
 /** The changes for one LMDB transaction: sealed units, plus the open unit until it is sealed or split off. */
 export class WriteSet {
-  readonly #tables: (TableLayer | undefined)[] = new Array(TABLE_COUNT).fill(undefined);
-  /** An undo log of the open unit, for `splitOpen`. It is kept only if the layer also holds sealed units. */
+  readonly #tables: (TableWrites | undefined)[] = new Array(TABLE_COUNT).fill(undefined);
+  /** An undo log of the open unit, for `splitOpen`. It is kept only if the write set also holds sealed units. */
   #open: OpenChange[] = [];
   #hasOpen = false;
   /** The size of all keys and values written, including overwritten ones. */
   bytes = 0;
   changes = 0;
-  /** The tag of the newest sealed unit in this layer, if there is one. */
-  tag: number | undefined;
+  /** The applied index of the newest sealed unit in this write set, if there is one. */
+  appliedIndex: number | undefined;
   /** The sequence number of that unit. */
   lastUnit = 0;
 
-  table(number: number): TableLayer | undefined {
+  table(number: number): TableWrites | undefined {
     return this.#tables[number];
   }
 
@@ -237,28 +237,28 @@ export class WriteSet {
   set(number: number, key: string, change: OverlayValue): void {
     let table = this.#tables[number];
     if (!table) {
-      table = new TableLayer();
+      table = new TableWrites();
       this.#tables[number] = table;
     }
     const bytes = key.length + (change === null ? 0 : change.length);
     this.#hasOpen = true;
-    if (this.tag !== undefined) this.#open.push({ number, key, before: table.get(key), bytes });
+    if (this.appliedIndex !== undefined) this.#open.push({ number, key, before: table.get(key), bytes });
     table.set(key, change);
     this.bytes += bytes;
     this.changes++;
   }
 
   /** Ends the open unit. */
-  seal(tag: number, unit: number): void {
-    this.tag = tag;
+  seal(appliedIndex: number, unit: number): void {
+    this.appliedIndex = appliedIndex;
     this.lastUnit = unit;
     this.#open = [];
     this.#hasOpen = false;
   }
 
-  /** Takes the open unit out of a layer that holds others, as a layer of its own. */
+  /** Takes the open unit out of a write set that holds others, as a write set of its own. */
   splitOpen(): WriteSet {
-    if (this.#open.length > 0) mark('disk: open-unit-split-off-a-layer');
+    if (this.#open.length > 0) mark('disk: open-unit-split-off-a-write-set');
     const open = new WriteSet();
     for (const { number, key } of this.#open) {
       open.set(number, key, this.#tables[number]?.get(key) as OverlayValue);
@@ -274,10 +274,10 @@ export class WriteSet {
   }
 }
 
-/** Yields the entries of `below` with a layer's changes applied. */
+/** Yields the entries of `below` with a write set's changes applied. */
 export function* mergeChanges(
   below: Iterable<TableRow>,
-  table: TableLayer,
+  table: TableWrites,
   keys: Generator<string, undefined>,
   reverse: boolean,
 ): Generator<TableRow> {

@@ -23,7 +23,8 @@ export type ReadTransaction = { readonly done: () => void };
 
 /** From this size on, zlib's CRC-32 repays the native call. Stored checksums depend on it. */
 const NATIVE_FROM_BYTES = 128;
-export const TAG_KEY: Uint8Array = utf8('flushedTag');
+/** The key's text is part of the file's format. */
+export const APPLIED_INDEX_KEY: Uint8Array = utf8('flushedTag');
 
 /** Holds a key that is given as text while its checksum is computed. It is larger than any key of LMDB. */
 const keyBuffer = Buffer.alloc(2048);
@@ -50,8 +51,8 @@ export function putRecord(
   (tables[table] as StoreDatabase).put(key, { bytes, checksum: computeChecksum(table, key, bytes) });
 }
 
-export function putTag(environment: LmdbEnvironment, tag: number): void {
-  putRecord(environment, SYSTEM, TAG_KEY, encodeNumber(tag));
+export function putAppliedIndex(environment: LmdbEnvironment, appliedIndex: number): void {
+  putRecord(environment, SYSTEM, APPLIED_INDEX_KEY, encodeNumber(appliedIndex));
 }
 
 /** Reads the newest commit, or the one that `transaction` shows. Damage goes to `onDamage`, and is then thrown. */
@@ -64,11 +65,11 @@ export class RecordReader {
     this.#at = transaction && { transaction: transaction as never };
   }
 
-  /** The tag of the newest unit in the file. */
-  readTag(): number {
-    const tag = this.#find(SYSTEM, TAG_KEY);
-    if (tag === undefined) throw this.#report('its applied index is missing');
-    return decodeNumber(tag);
+  /** The applied index of the newest unit in the file. */
+  readAppliedIndex(): number {
+    const appliedIndex = this.#find(SYSTEM, APPLIED_INDEX_KEY);
+    if (appliedIndex === undefined) throw this.#report('its applied index is missing');
+    return decodeNumber(appliedIndex);
   }
 
   get(table: number, key: Uint8Array): Uint8Array | undefined {

@@ -9,7 +9,7 @@ import { DataDamaged, isDamage } from './damage.ts';
 import { isTruncated } from './truncation-check.ts';
 import { copyBytes, type StoredValue, ValueCodec } from './value-codec.ts';
 
-/** The engine's tables and two internal ones: `overflow` for long keys (see long-keys.ts), `system` for the tag. */
+/** The engine's tables and two internal ones: `overflow` for long keys (see long-keys.ts), `system` for the applied index. */
 export const STORE_TABLES = [...TABLES, 'overflow', 'system'] as const;
 type StoreTable = (typeof STORE_TABLES)[number];
 export const TABLE_COUNT: number = STORE_TABLES.length;

@@ -10,7 +10,7 @@ import { until } from '../../../../test/support/until.ts';
 import { canLimitFiles, limitFiles } from '../testing/limit-files.ts';
 import { type LmdbEngine, type OpenEngineOptions, openEngine } from './engine.ts';
 import { encodeNumber, openEnvironment, SYSTEM } from './schema.ts';
-import { LAYER_BYTES_MAX, StoreError } from './store.ts';
+import { StoreError, WRITE_SET_BYTES_MAX } from './store.ts';
 
 const flush = (engine: LmdbEngine): Promise<Error | undefined> =>
   new Promise((resolve) => engine.flush(resolve));
@@ -62,7 +62,7 @@ test('reads agree with a plain map at every moment of commits in the background'
       const probe = prng.int(0, 3000);
       const value = engine.get('keys', number(probe));
       assert.equal(value && Buffer.from(value).toString(), model.get(String(probe)));
-      seen.add(engine.flushedTag);
+      seen.add(engine.flushedIndex);
       if (prng.chance(0.7)) await nextIteration();
     }
     assert.ok(seen.size > 20, `only ${seen.size} commits in the background were seen`);
@@ -78,7 +78,7 @@ test('an open unit does not become durable, and a flush does not wait for it', (
     assert.equal(Buffer.from(engine.get('keys', utf8('a')) as Uint8Array).toString(), 'open');
     await engine.close();
     const again = openEngine(directory);
-    assert.equal(again.flushedTag, 1);
+    assert.equal(again.flushedIndex, 1);
     assert.deepEqual(
       [...again.iterate('keys')].map(([k, v]) => `${Buffer.from(k)}=${Buffer.from(v)}`),
       ['a=sealed'],
@@ -88,14 +88,14 @@ test('an open unit does not become durable, and a flush does not wait for it', (
 
 test('pendingBytes grows with what is sealed and falls to nothing', () =>
   withEngine({}, async (engine) => {
-    for (let tag = 1; tag <= 30; tag++) {
-      engine.put('revisions', number(tag), new Uint8Array(LAYER_BYTES_MAX / 10));
-      engine.commit(tag);
+    for (let appliedIndex = 1; appliedIndex <= 30; appliedIndex++) {
+      engine.put('revisions', number(appliedIndex), new Uint8Array(WRITE_SET_BYTES_MAX / 10));
+      engine.commit(appliedIndex);
     }
-    assert.ok(engine.pendingBytes >= 3 * LAYER_BYTES_MAX, String(engine.pendingBytes));
+    assert.ok(engine.pendingBytes >= 3 * WRITE_SET_BYTES_MAX, String(engine.pendingBytes));
     await flush(engine);
     assert.equal(engine.pendingBytes, 0);
-    assert.equal(engine.flushedTag, 30);
+    assert.equal(engine.flushedIndex, 30);
   }));
 
 test('with no room the flush says so, reads go on, and all is durable once there is', {
@@ -118,17 +118,17 @@ test('with no room the flush says so, reads go on, and all is durable once there
       engine.delete('revisions', number(7));
       engine.commit(3);
       await until(() => errors.length >= 4);
-      assert.equal(engine.flushedTag, 1);
+      assert.equal(engine.flushedIndex, 1);
       assert.equal(engine.get('revisions', number(39))?.[0], 39);
       assert.equal([...engine.iterate('revisions')].length, 39);
     } finally {
       limitFiles('unlimited');
     }
-    await until(() => engine.flushedTag >= 3);
+    await until(() => engine.flushedIndex >= 3);
     assert.equal(await flush(engine), undefined);
     await engine.close();
     const again = openEngine(directory);
-    assert.equal(again.flushedTag, 3);
+    assert.equal(again.flushedIndex, 3);
     assert.equal([...again.iterate('revisions')].length, 39);
     await again.close();
   });
@@ -157,7 +157,7 @@ test('LMDB is not let into a full disk: what waits is in the way of nothing, and
     assert.equal(Buffer.from(engine.get('keys', utf8('a')) as Uint8Array).toString(), '1');
     full.mock.restore();
     syncBuiltinESMExports();
-    await until(() => engine.flushedTag >= 1);
+    await until(() => engine.flushedIndex >= 1);
     assert.equal(engine.failure, undefined);
   });
 });
@@ -177,19 +177,19 @@ test('after a failure that will not pass, flushes fail instead of waiting and re
     t.mock.method(engine.store.environment.root, 'batch', () => Promise.reject(new Error('broken')), {
       times: 1,
     });
-    for (const tag of [1, 2]) {
-      engine.put('keys', number(tag), utf8('1'));
-      engine.commit(tag);
+    for (const appliedIndex of [1, 2]) {
+      engine.put('keys', number(appliedIndex), utf8('1'));
+      engine.commit(appliedIndex);
       assert.match(String(await flush(engine)), /stop this member/);
     }
     assert.equal([...engine.iterate('keys')].length, 2);
-    assert.equal(engine.flushedTag, 0);
+    assert.equal(engine.flushedIndex, 0);
   });
 });
 
 // lmdb commits a waiting transaction early when this thread starts one in another file, as snapshots and copies do.
 for (const count of [5000, 12_000]) {
-  test(`a layer of ${count} changes is one commit although another file is written meanwhile`, () =>
+  test(`a write set of ${count} changes is one commit although another file is written meanwhile`, () =>
     withEngine({}, async (engine, directory) => {
       const { root, tables } = engine.store.environment;
       const other = openEnvironment(`${directory}/other.mdb`).root;
@@ -213,15 +213,15 @@ for (const count of [5000, 12_000]) {
 }
 
 test('a very large unit is written while the event loop runs, and reads meanwhile see it whole', (t) => {
-  expectMarks(t, 'disk: layer-written-in-slices');
+  expectMarks(t, 'disk: write-set-written-in-slices');
   return withEngine({}, async (engine) => {
     const count = 30_000;
-    for (const [tag, text] of ['old', 'new'].entries()) {
+    for (const [appliedIndex, text] of ['old', 'new'].entries()) {
       for (let i = 0; i < count; i++) {
         if (text === 'new' && i % 3 === 0) engine.delete('keys', number(i));
         else engine.put('keys', number(i), utf8(text));
       }
-      engine.commit(tag + 1);
+      engine.commit(appliedIndex + 1);
       let done = false;
       const flushed = flush(engine).finally(() => {
         done = true;

@@ -2,20 +2,20 @@ import { assert, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Bounds, TableRow } from '@muster/kv';
 import { isFull, lacksDescriptors } from '../fs/fs.ts';
-import { SLICED_CHANGES_MIN, writeLayer } from './commit.ts';
+import { commitWriteSet, SLICED_CHANGES_MIN } from './commit.ts';
 import { KeyFilter } from './key-filter.ts';
 import { keyText, mergeChanges, WriteSet } from './overlay.ts';
 import { type ReadTransaction, RecordReader } from './records.ts';
 import { fileBytes, type LmdbEnvironment, tableNumber } from './schema.ts';
 
 /**
- * A layer is closed to further units at this size, and made durable as one transaction. Handing it to LMDB takes about
- * 3 ms. Smaller layers cost resident memory, because each transaction maps the pages around those that it changes.
+ * A write set is closed to further units at this size, and made durable as one transaction. Handing it to LMDB takes about
+ * 3 ms. Smaller write sets cost resident memory, because each transaction maps the pages around those that it changes.
  */
-const LAYER_CHANGES_MAX = 4096;
-export const LAYER_BYTES_MAX: number = 1024 * 1024;
+const WRITE_SET_CHANGES_MAX = 4096;
+export const WRITE_SET_BYTES_MAX: number = 1024 * 1024;
 /**
- * A layer that is not full waits this long for more, because each transaction costs two syncs and a copy of every table's
+ * A write set that is not full waits this long for more, because each transaction costs two syncs and a copy of every table's
  * upper pages. No write waits for it: the log has made it durable.
  */
 const FLUSH_DELAY_MS = 250;
@@ -87,8 +87,8 @@ export type LmdbStoreOptions = {
 };
 
 /**
- * LMDB tables overlaid with in-memory layers of uncommitted changes. Reads look at the layers first. The layers are
- * committed one at a time in the background, each as one transaction with whole units and the last unit's tag.
+ * LMDB tables overlaid with in-memory write sets of uncommitted changes. Reads look at the write sets first. The write sets are
+ * committed one at a time in the background, each as one transaction with whole units and the last unit's applied index.
  */
 export class Store {
   #environment: LmdbEnvironment;
@@ -97,16 +97,16 @@ export class Store {
   /** Has the keys of the table `KEYS` in LMDB. It is only replaced before a commit begins, whose keys it would otherwise miss. */
   #filter: KeyFilter | undefined;
   readonly #options: LmdbStoreOptions;
-  /** The layer that takes writes. */
+  /** The write set that takes writes. */
   #current = new WriteSet();
   /** The open unit while `suspendUnit` hides it from readers. */
   #suspended: WriteSet | undefined;
-  /** Layers waiting to be committed, oldest first. The first may be in flight. */
+  /** Write sets waiting to be committed, oldest first. The first may be in flight. */
   #sealed: WriteSet[] = [];
-  #flushedTag: number;
-  #sealedTag: number;
+  #flushedIndex: number;
+  #sealedIndex: number;
   #sealedBytes = 0;
-  /** Units are counted, because a tag may come twice. */
+  /** Units are counted, because an applied index may come twice. */
   #sealedUnits = 0;
   #flushedUnits = 0;
   #size: { readonly total: number; readonly inUse: number } | undefined;
@@ -124,12 +124,12 @@ export class Store {
     this.#environment = environment;
     this.#stored = new RecordReader(environment);
     this.#options = options;
-    this.#flushedTag = this.#stored.readTag();
-    this.#sealedTag = this.#flushedTag;
+    this.#flushedIndex = this.#stored.readAppliedIndex();
+    this.#sealedIndex = this.#flushedIndex;
   }
 
-  get flushedTag(): number {
-    return this.#flushedTag;
+  get flushedIndex(): number {
+    return this.#flushedIndex;
   }
 
   get pendingBytes(): number {
@@ -168,10 +168,10 @@ export class Store {
 
   suspendUnit(): void {
     assert(this.#suspended === undefined, 'the open unit is suspended twice');
-    const layer = this.#current;
-    if (layer.tag !== undefined) this.#suspended = layer.splitOpen();
+    const writeSet = this.#current;
+    if (writeSet.appliedIndex !== undefined) this.#suspended = writeSet.splitOpen();
     else {
-      this.#suspended = layer;
+      this.#suspended = writeSet;
       this.#current = new WriteSet();
     }
   }
@@ -179,20 +179,23 @@ export class Store {
   resumeUnit(): void {
     const suspended = this.#suspended;
     assert(suspended !== undefined, 'no unit is suspended');
-    // The resumed unit becomes the top layer, so the layer under it is closed.
-    if (this.#current.tag !== undefined) this.#sealed.push(this.#current);
+    // The resumed unit becomes the top write set, so the write set under it is closed.
+    if (this.#current.appliedIndex !== undefined) this.#sealed.push(this.#current);
     this.#current = suspended;
     this.#suspended = undefined;
   }
 
-  commit(tag: number): void {
+  commit(appliedIndex: number): void {
     assert(this.#suspended === undefined, 'a commit while the open unit is suspended');
-    assert(tag >= this.#sealedTag, () => `commit of tag ${tag} after ${this.#sealedTag}`);
-    const layer = this.#current;
-    this.#sealedTag = tag;
-    layer.seal(tag, ++this.#sealedUnits);
-    this.#sealedBytes = this.#sealed.reduce((sum, l) => sum + l.bytes, layer.bytes);
-    if (layer.changes >= LAYER_CHANGES_MAX || layer.bytes >= LAYER_BYTES_MAX) this.#rotate();
+    assert(
+      appliedIndex >= this.#sealedIndex,
+      () => `commit of index ${appliedIndex} after ${this.#sealedIndex}`,
+    );
+    const writeSet = this.#current;
+    this.#sealedIndex = appliedIndex;
+    writeSet.seal(appliedIndex, ++this.#sealedUnits);
+    this.#sealedBytes = this.#sealed.reduce((sum, l) => sum + l.bytes, writeSet.bytes);
+    if (writeSet.changes >= WRITE_SET_CHANGES_MAX || writeSet.bytes >= WRITE_SET_BYTES_MAX) this.#rotate();
     else this.#schedule();
   }
 
@@ -210,8 +213,8 @@ export class Store {
     const from = bounds.from ? keyText(bounds.from) : '';
     const to = bounds.to ? keyText(bounds.to) : undefined;
     let merged = this.#stored.iterate(table, bounds);
-    for (const layer of [...this.#sealed, this.#current]) {
-      const changes = layer.table(table);
+    for (const writeSet of [...this.#sealed, this.#current]) {
+      const changes = writeSet.table(table);
       if (!changes) continue;
       merged = mergeChanges(merged, changes, changes.keys(from, to, reverse), reverse);
     }
@@ -271,8 +274,8 @@ export class Store {
     this.#suspended = undefined;
     this.#sealed = [];
     this.#sealedBytes = 0;
-    this.#flushedTag = this.#stored.readTag();
-    this.#sealedTag = this.#flushedTag;
+    this.#flushedIndex = this.#stored.readAppliedIndex();
+    this.#sealedIndex = this.#flushedIndex;
     this.#flushedUnits = this.#sealedUnits;
     this.#size = undefined;
     this.#settleWaiters(undefined);
@@ -286,7 +289,10 @@ export class Store {
    */
   exchange(replacement: LmdbEnvironment): LmdbEnvironment {
     assert(this.#held && !this.#flushing, 'the store is not held');
-    assert(new RecordReader(replacement).readTag() === this.#flushedTag, 'the replacement has another tag');
+    assert(
+      new RecordReader(replacement).readAppliedIndex() === this.#flushedIndex,
+      'the replacement has another applied index',
+    );
     this.#held = false;
     const old = this.#environment;
     this.#environment = replacement;
@@ -338,7 +344,7 @@ export class Store {
   }
 
   #schedule(): void {
-    if (this.#timer || this.#flushing || this.#current.tag === undefined) return;
+    if (this.#timer || this.#flushing || this.#current.appliedIndex === undefined) return;
     this.#timer = setTimeout(() => {
       this.#timer = undefined;
       this.#rotate();
@@ -346,17 +352,17 @@ export class Store {
   }
 
   #rotate(): void {
-    const layer = this.#current;
-    if (layer.tag !== undefined) {
-      this.#current = layer.splitOpen();
-      this.#sealed.push(layer);
+    const writeSet = this.#current;
+    if (writeSet.appliedIndex !== undefined) {
+      this.#current = writeSet.splitOpen();
+      this.#sealed.push(writeSet);
     }
     this.#flushNext();
   }
 
   #flushNext(): void {
-    const layer = this.#sealed[0];
-    if (!layer || this.#flushing || this.#held || (this.#failure && !this.#failure.retryable)) return;
+    const writeSet = this.#sealed[0];
+    if (!writeSet || this.#flushing || this.#held || (this.#failure && !this.#failure.retryable)) return;
     clearTimeout(this.#timer);
     this.#timer = undefined;
     this.#flushing = true;
@@ -365,41 +371,41 @@ export class Store {
       this.#watchRetry();
     }
     const started = performance.now();
-    this.#write(layer).then(
+    this.#write(writeSet).then(
       () => {
         this.#options.onCommit?.((performance.now() - started) / 1000);
-        this.#flushed(layer);
+        this.#flushed(writeSet);
       },
       (error: unknown) => this.#failed(error),
     );
   }
 
-  /** A large layer is written in slices. Reads between the slices are pinned to LMDB's previous state. */
-  async #write(layer: WriteSet): Promise<void> {
+  /** A large write set is written in slices. Reads between the slices are pinned to LMDB's previous state. */
+  async #write(writeSet: WriteSet): Promise<void> {
     const environment = this.#environment;
     if (this.#filter?.isFull !== false)
       this.#filter = new KeyFilter(environment, KEYS, this.#options.filterCapacityMin);
     const filter = this.#filter;
-    if (layer.changes < SLICED_CHANGES_MIN) return writeLayer(environment, layer, filter);
+    if (writeSet.changes < SLICED_CHANGES_MIN) return commitWriteSet(environment, writeSet, filter);
     const { root } = environment;
     root.resetReadTxn();
     const transaction = root.useReadTransaction() as unknown as ReadTransaction;
     this.#stored = new RecordReader(environment, transaction);
     try {
-      await writeLayer(environment, layer, filter);
+      await commitWriteSet(environment, writeSet, filter);
     } finally {
       this.#stored = new RecordReader(environment);
       transaction.done();
     }
   }
 
-  #flushed(layer: WriteSet): void {
-    // From now on reads must come from a view of LMDB that has the layer.
+  #flushed(writeSet: WriteSet): void {
+    // From now on reads must come from a view of LMDB that has the write set.
     this.#environment.root.resetReadTxn();
     this.#sealed.shift();
-    this.#sealedBytes -= layer.bytes;
-    this.#flushedTag = layer.tag as number;
-    this.#flushedUnits = layer.lastUnit;
+    this.#sealedBytes -= writeSet.bytes;
+    this.#flushedIndex = writeSet.appliedIndex as number;
+    this.#flushedUnits = writeSet.lastUnit;
     this.#size = undefined;
     this.#flushing = false;
     clearTimeout(this.#stall);

@@ -15,13 +15,13 @@ async function written(t: TestContext, seed: number) {
   t.after(() => rmSync(directory, { recursive: true }));
   const prng = new Prng(seed);
   const engine = openEngine(directory);
-  for (let tag = 1; tag <= 6; tag++) {
+  for (let appliedIndex = 1; appliedIndex <= 6; appliedIndex++) {
     for (let i = 0; i < 150; i++) {
       const key = utf8(`key ${prng.int(0, 400)}`);
       if (prng.chance(0.2)) engine.delete('keys', key);
-      else engine.put('keys', key, new Uint8Array(prng.chance(0.03) ? 20_000 : 100).fill(tag));
+      else engine.put('keys', key, new Uint8Array(prng.chance(0.03) ? 20_000 : 100).fill(appliedIndex));
     }
-    engine.commit(tag);
+    engine.commit(appliedIndex);
     await new Promise((resolve) => engine.flush(resolve));
   }
   const contents = contentsOf(engine);

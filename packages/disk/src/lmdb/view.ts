@@ -6,7 +6,7 @@ import { type LmdbEnvironment, tableNumber } from './schema.ts';
 
 /** The state as of one commit to LMDB. While the view is open, freed pages are not reused. */
 export class LmdbView implements EngineView {
-  readonly tag: number;
+  readonly appliedIndex: number;
   readonly environment: LmdbEnvironment;
   readonly #transaction: ReadTransaction;
   readonly #onClose: () => void;
@@ -17,11 +17,11 @@ export class LmdbView implements EngineView {
   constructor(options: {
     readonly environment: LmdbEnvironment;
     readonly transaction: ReadTransaction;
-    readonly tag: number;
+    readonly appliedIndex: number;
     readonly onClose: () => void;
   }) {
     this.environment = options.environment;
-    this.tag = options.tag;
+    this.appliedIndex = options.appliedIndex;
     this.#transaction = options.transaction;
     this.#onClose = options.onClose;
     this.#records = new RecordReader(options.environment, options.transaction);

@@ -1,7 +1,7 @@
 /**
  * A snapshot of the whole state as one stream, little-endian:
  *
- *     header     "MUSTSNAP", version u32, page kind u32 (0), tag u64
+ *     header     "MUSTSNAP", version u32, page kind u32 (0), applied index u64
  *     blocks     length u32, crc u32 (CRC-32C of the bytes, continued from the block before), bytes
  *     end        a block of length 0 whose crc field is that of the last block; then the number of records u64
  *
@@ -28,11 +28,11 @@ export class SnapshotDamaged extends Error {
   override readonly name = 'SnapshotDamaged';
 }
 
-export function encodeSnapshotHeader(tag: number): Buffer {
+export function encodeSnapshotHeader(appliedIndex: number): Buffer {
   const b = Buffer.alloc(SNAPSHOT_HEADER_BYTES);
   b.set(MAGIC, 0);
   b.writeUInt32LE(VERSION, 8);
-  writeU64(b, tag, 16);
+  writeU64(b, appliedIndex, 16);
   return b;
 }
 
@@ -98,7 +98,7 @@ export class SnapshotParser {
   #offset = 0;
   #crc: number | undefined;
   #records = 0;
-  #tag = 0;
+  #appliedIndex = 0;
   #ended = false;
 
   /** @param name what to call the snapshot in errors */
@@ -106,8 +106,8 @@ export class SnapshotParser {
     this.#name = name;
   }
 
-  get tag(): number {
-    return this.#tag;
+  get appliedIndex(): number {
+    return this.#appliedIndex;
   }
 
   /** Checks what `chunk` completes and adds its records to `records`: views of memory that stays valid. */
@@ -156,7 +156,7 @@ export class SnapshotParser {
     const version = b.readUInt32LE(8);
     if (version < 1 || version > VERSION)
       throw this.#damaged(`its version is ${version}, this program reads ${VERSION}`);
-    this.#tag = readU64(b, 16);
+    this.#appliedIndex = readU64(b, 16);
     this.#crc = crc32c(b, 0, 0, SNAPSHOT_HEADER_BYTES);
     this.#consume(SNAPSHOT_HEADER_BYTES);
     return true;

@@ -12,7 +12,7 @@ import { nodeFs } from '../fs/node-fs.ts';
 import { TempFile } from '../fs/temp-file.ts';
 import { inTransaction } from '../lmdb/commit.ts';
 import { DATA_FILE, INSTALL_FILE, type LmdbEngine } from '../lmdb/engine.ts';
-import { putRecord, putTag, type ReadTransaction, RecordReader } from '../lmdb/records.ts';
+import { putAppliedIndex, putRecord, type ReadTransaction, RecordReader } from '../lmdb/records.ts';
 import {
   ensureRoom,
   type LmdbEnvironment,
@@ -176,12 +176,12 @@ export class DiskSnapshotStore implements SnapshotStore, SnapshotFiles {
     const transaction = environment.root.useReadTransaction() as unknown as ReadTransaction;
     try {
       const records = new RecordReader(environment, transaction);
-      const tag = records.readTag();
-      const name = `${String(tag).padStart(16, '0')}${SUFFIX}`;
+      const appliedIndex = records.readAppliedIndex();
+      const name = `${String(appliedIndex).padStart(16, '0')}${SUFFIX}`;
       const raftMeta = records.get(tableNumber('meta'), RAFT_META_KEY);
       const temp = await this.#createTemp(this.path(name), this.#engine.size().inUse);
       try {
-        await writeSnapshot(temp, tag, records);
+        await writeSnapshot(temp, appliedIndex, records);
       } catch (error) {
         await temp.discard();
         throw error;
@@ -306,7 +306,7 @@ export class DiskSnapshotStore implements SnapshotStore, SnapshotFiles {
         await putRecords(environment, name, records);
       }
       parser.finish();
-      await inTransaction(environment, () => putTag(environment, parser.tag));
+      await inTransaction(environment, () => putAppliedIndex(environment, parser.appliedIndex));
     } finally {
       await environment.root.close();
       await reader.close();
@@ -349,8 +349,8 @@ export class DiskSnapshotStore implements SnapshotStore, SnapshotFiles {
   }
 }
 
-async function writeSnapshot(temp: TempFile, tag: number, records: RecordReader): Promise<void> {
-  const header = encodeSnapshotHeader(tag);
+async function writeSnapshot(temp: TempFile, appliedIndex: number, records: RecordReader): Promise<void> {
+  const header = encodeSnapshotHeader(appliedIndex);
   const blocks = new BlockWriter(header);
   await temp.write(header);
   let sliceStart = performance.now();

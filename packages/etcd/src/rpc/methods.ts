@@ -120,7 +120,7 @@ const revokeUnused = {
   parent: { ...Lease, typeName: 'muster.Lease' },
 };
 
-type Calls = Omit<EtcdApi, 'watch' | 'act'> & ConcurrencyApi;
+type Calls = Omit<EtcdApi, 'watch' | 'leaseTxn'> & ConcurrencyApi;
 type RequestOf<Args extends unknown[]> =
   Required<Args> extends [infer Request, EtcdCallOptions | undefined] ? Request : unknown;
 type ResponseOf<Result> = Result extends AsyncIterable<infer Item> ? Item : Awaited<Result>;

@@ -69,8 +69,8 @@ export function parseYamlSyntax(written: string): YamlSyntax {
 
   // People put a closing bracket right beneath the name that it belongs to. Most parsers accept that, but js-yaml needs one more space.
   // The first pass finds out which of these lines are part of a scalar, whose spaces must stay as they are.
-  const trial = parse(text.replace(CLOSING_LINE, ' $&'));
-  const inScalars = listContinuedLines(trial);
+  const firstPass = parse(text.replace(CLOSING_LINE, ' $&'));
+  const inScalars = listContinuedLines(firstPass);
   const lines = text.split('\n');
   const isClosing = (line: string, index: number) =>
     line.search(CLOSING_LINE) === 0 && !inScalars.has(index + 1);

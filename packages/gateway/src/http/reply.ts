@@ -32,7 +32,7 @@ export type BodyChunk = string | Uint8Array;
 
 export type Reply = {
   readonly status: number;
-  /** Lazy layers add to them, so replies cannot share them. The transport adds the length. */
+  /** Later steps add to them, so replies cannot share them. The transport adds the length. */
   readonly headers: ReplyHeaders;
   readonly body: readonly BodyChunk[] | ReadableStream<Uint8Array> | null;
 };

@@ -1,4 +1,4 @@
-/** Certificates and OIDC tokens, as a layer around `EtcdApi` that turns them into calls of a user of the store. */
+/** Certificates and OIDC tokens, as an interceptor around `EtcdApi` that turns them into calls of a user of the store. */
 import { type Clock, onAbort, utf8Text } from '@muster/base';
 import { ERRORS, isPerson, KvError, suggestAccessLine, suggestUserLine } from '@muster/contract';
 import { NO_HEADER } from '@muster/etcd';
@@ -36,18 +36,22 @@ export function acceptIdentities(
   clock: Clock,
   ownApi: EtcdApi = api,
 ): Partial<EtcdApi> {
-  const layer: Layer = { chooseApi: (call) => (call.impersonate ? ownApi : api), identities, clock };
+  const parts: InterceptorParts = {
+    chooseApi: (call) => (call.impersonate ? ownApi : api),
+    identities,
+    clock,
+  };
   const covers = (token: string | undefined) => identities.covers(token);
-  const calls = interceptCalls(layer.chooseApi, covers, (name, request, options, call) =>
+  const calls = interceptCalls(parts.chooseApi, covers, (name, request, options, call) =>
     callAs(identities, options, name, request[0], (acting) => call(...request, acting)),
   );
   const streams: Pick<EtcdApi, 'watch' | 'snapshot'> = {
     watch: (request, sink, options) =>
       options && identities.covers(options.token)
-        ? watchAs(layer, request, sink, options)
+        ? watchAs(parts, request, sink, options)
         : api.watch(request, sink, options),
     snapshot: (options) =>
-      options && identities.covers(options.token) ? saveAs(layer, options) : api.snapshot(options),
+      options && identities.covers(options.token) ? saveAs(parts, options) : api.snapshot(options),
   };
   const createToken: EtcdApi['createToken'] = async (request, options = {}) => {
     const { endsAtMs, ids } = await identities.findLifetime(options);
@@ -119,7 +123,7 @@ function mayTryAs({ proof }: ExternalIdentity, nth: number, error: unknown): boo
 }
 
 async function* saveAs(
-  { chooseApi, identities }: Layer,
+  { chooseApi, identities }: InterceptorParts,
   options: EtcdCallOptions,
 ): ReturnType<EtcdApi['snapshot']> {
   const { call } = await actAs(identities, options);
@@ -138,7 +142,7 @@ function forgetIfEnded(
   return true;
 }
 
-type Layer = {
+type InterceptorParts = {
   readonly chooseApi: (call: EtcdCallOptions) => EtcdApi;
   readonly identities: Identities;
   readonly clock: Clock;
@@ -146,12 +150,12 @@ type Layer = {
 
 /** The watch ends when its token does, or its user's permission. */
 function watchAs(
-  layer: Layer,
+  parts: InterceptorParts,
   request: WatchRequest,
   sink: WatchSink,
   options: EtcdCallOptions,
 ): WatchHandle {
-  const { chooseApi, identities, clock } = layer;
+  const { chooseApi, identities, clock } = parts;
   const open = ({ identity, user, call }: Acting): WatchHandle => {
     const api = chooseApi(call);
     if (identity === undefined) return api.watch(request, sink, call);
@@ -198,7 +202,7 @@ function watchAs(
     return wrapHandle(undefined, () => (isCanceled = true));
   };
   return pendingWatch(
-    chooseWatchUser(layer, request, options).then(
+    chooseWatchUser(parts, request, options).then(
       (acting) => () => open(acting),
       (error) => () => refuse(error),
     ),
@@ -207,7 +211,7 @@ function watchAs(
 
 /** Resolves with the first of a token's users who may read the watched range, or else with the last. */
 async function chooseWatchUser(
-  { chooseApi, identities }: Layer,
+  { chooseApi, identities }: InterceptorParts,
   request: WatchRequest,
   options: EtcdCallOptions,
 ): Promise<Acting> {
@@ -252,7 +256,7 @@ function explain(
     new KvError('PERMISSION_DENIED', {
       detail: `${user} may not ${what}: the access file permits it with ${line}`,
     });
-  if (!['range', 'put', 'deleteRange', 'txn', 'act'].includes(method))
+  if (!['range', 'put', 'deleteRange', 'txn', 'leaseTxn'].includes(method))
     return deny('administer the store', suggestUserLine('role: admin', user));
 
   const missing = listAccesses({ type: method, [method]: request } as RequestOp).filter(

@@ -1,4 +1,4 @@
-/** Scoped tokens, as a layer around `EtcdApi` that every protocol passes (docs/internals/decisions/0043-scoped-tokens.md). */
+/** Scoped tokens, as an interceptor around `EtcdApi` that every protocol passes (docs/internals/decisions/0043-scoped-tokens.md). */
 import { type Clock, toSpan, utf8, utf8Text } from '@muster/base';
 import { CONFIG_STORE_PREFIX, isScopedToken, KvError } from '@muster/contract';
 import { METHOD_ROWS } from '@muster/etcd';
@@ -18,7 +18,7 @@ import { IGNORED, type ReadSpan, TokenChecker, withoutCredentials } from './toke
 import { signToken, TOKEN_LIMITS } from './token-format.ts';
 
 export type ApiFunction = (...args: unknown[]) => Promise<unknown>;
-type Layer = { readonly api: EtcdApi; readonly issuers: Issuers; readonly checker: TokenChecker };
+type InterceptorParts = { readonly api: EtcdApi; readonly issuers: Issuers; readonly checker: TokenChecker };
 
 /**
  * The calls that a scoped token may make, with the keys that each one reads, or `undefined` if the request does more than
@@ -32,7 +32,7 @@ const READS: Readonly<Record<string, (request: never) => readonly ReadSpan[] | u
   authStatus: () => [],
 };
 
-/** Returns two layers. `issue` has `createToken`, and `check`, which belongs outside it, has the calls that accept its tokens. */
+/** Returns two interceptors. `issue` has `createToken`, and `check`, which belongs outside it, has the calls that accept its tokens. */
 export function createScopedTokens(issuers: Issuers, logins: LoginStatus, clock: Clock) {
   const checker = new TokenChecker(issuers, logins, clock);
   return {
@@ -42,23 +42,23 @@ export function createScopedTokens(issuers: Issuers, logins: LoginStatus, clock:
 }
 
 /** Other credentials than scoped tokens pass through untouched. */
-function checkScopes(layer: Layer, clock: Clock): Partial<EtcdApi> {
-  const { api, issuers, checker } = layer;
+function checkScopes(parts: InterceptorParts, clock: Clock): Partial<EtcdApi> {
+  const { api, issuers, checker } = parts;
   const watches = new ScopedWatches(api, issuers, checker, clock);
-  const calls = interceptCalls(() => api, isScopedToken, callScoped.bind(undefined, layer));
+  const calls = interceptCalls(() => api, isScopedToken, callScoped.bind(undefined, parts));
   const streams: Pick<EtcdApi, 'watch' | 'snapshot'> = {
     watch: (request, sink, options) =>
       isScopedToken(options?.token)
         ? watches.open(options.token, request, sink, options)
         : api.watch(request, sink, options),
     snapshot: (options) =>
-      isScopedToken(options?.token) ? scopedSnapshot(layer, options) : api.snapshot(options),
+      isScopedToken(options?.token) ? scopedSnapshot(parts, options) : api.snapshot(options),
   };
   return { ...calls, ...streams };
 }
 
-/** No protocol serves `act`, so the table of methods lacks it. */
-const ACT_ROW = ['act', { servedBy: 'api', takesRequest: true }] as const;
+/** No protocol serves `leaseTxn`, so the table of methods lacks it. */
+const LEASE_TXN_ROW = ['leaseTxn', { servedBy: 'api', takesRequest: true }] as const;
 
 /** Returns the unary calls of the API that `chooseApi` returns. A call whose token is covered goes to `intercept` instead. */
 export function interceptCalls(
@@ -72,7 +72,7 @@ export function interceptCalls(
   ) => Promise<unknown>,
 ) {
   const calls: Record<string, unknown> = {};
-  for (const [name, { servedBy, takesRequest }] of [...METHOD_ROWS, ACT_ROW]) {
+  for (const [name, { servedBy, takesRequest }] of [...METHOD_ROWS, LEASE_TXN_ROW]) {
     // A login is decided by its password, and clients send their old token with it.
     if (servedBy !== 'api' || !(name in chooseApi({})) || name === 'authenticate') continue;
     // Calls are looked up when they are made, because the test kit replaces one.
@@ -91,7 +91,7 @@ export function interceptCalls(
 
 /**
  * etcd's own locks and elections know only its own tokens. So calls with a scoped one, or one that `isOther`, go to `recipes`,
- * which are built on the layers.
+ * which are built on the interceptors.
  */
 export function withScopedRecipes(
   remote: ConcurrencyApi,
@@ -109,7 +109,7 @@ export function withScopedRecipes(
 }
 
 async function callScoped(
-  { issuers, checker }: Layer,
+  { issuers, checker }: InterceptorParts,
   name: string,
   request: [unknown?],
   options: EtcdCallOptions,
@@ -131,9 +131,12 @@ async function callScoped(
   });
 }
 
-async function* scopedSnapshot(layer: Layer, options: EtcdCallOptions): ReturnType<EtcdApi['snapshot']> {
-  const passedOn = await callScoped(layer, 'snapshot', [], options, async (passed) => passed);
-  yield* layer.api.snapshot(passedOn as EtcdCallOptions);
+async function* scopedSnapshot(
+  parts: InterceptorParts,
+  options: EtcdCallOptions,
+): ReturnType<EtcdApi['snapshot']> {
+  const passedOn = await callScoped(parts, 'snapshot', [], options, async (passed) => passed);
+  yield* parts.api.snapshot(passedOn as EtcdCallOptions);
 }
 
 /** Covers all compares and both branches, since the outcome of a compare reveals something about its keys. */
@@ -146,7 +149,7 @@ function collectSpans({ compare, success, failure }: TxnRequest, spans: ReadSpan
   return spans;
 }
 
-function makeCreateToken({ api, issuers, checker }: Layer, clock: Clock): EtcdApi['createToken'] {
+function makeCreateToken({ api, issuers, checker }: InterceptorParts, clock: Clock): EtcdApi['createToken'] {
   return async (request, options = {}) => {
     const { prefixes, keys, ttlSeconds } = checkTokenRequest(request);
     const spans = [...prefixes.map(toSpan), ...keys.map((key) => ({ key: utf8(key) }))];

@@ -2,8 +2,6 @@ import type { ClientId } from '@muster/admission';
 import type { KvError } from '@muster/contract';
 import type { EtcdAuthApi, Principal } from './auth-api.ts';
 import type {
-  ActRequest,
-  ActResult,
   Alarm,
   AlarmType,
   DeleteRangeRequest,
@@ -12,6 +10,8 @@ import type {
   EtcdTxnResult,
   Event,
   KeyValue,
+  LeaseTxnRequest,
+  LeaseTxnResult,
   MemberInfo,
   PutRequest,
   RangeRequest,
@@ -30,10 +30,10 @@ export interface EtcdApi extends CoreApi, EtcdAuthApi, AdminApi {
    */
   leaseRevokeUnused: UnaryCall<{ readonly id: bigint }>;
   /**
-   * Performs an act in one log entry. Only a member of this process has it, and no protocol serves it.
-   * `performAct` of `@muster/store-access` works on any store.
+   * Performs a lease transaction in one log entry. Only a member of this process has it, and no protocol serves it.
+   * `performLeaseTxn` of `@muster/store-access` works on any store.
    */
-  act?: UnaryCall<ActRequest, ActResult>;
+  leaseTxn?: UnaryCall<LeaseTxnRequest, LeaseTxnResult>;
 }
 
 /** Data, leases, watches, and the status of the member and its cluster. */

@@ -104,7 +104,7 @@ export type KeyWrite =
   | { readonly type: 'deleteRange'; readonly deleteRange: { readonly key: Uint8Array } };
 
 /** What one log entry does in place of up to four of etcd's calls. The steps are in the order of the fields, and either all happen or none. */
-export type ActRequest = {
+export type LeaseTxnRequest = {
   /** Unless these hold, nothing happens. Each names one key. */
   readonly compare: readonly Omit<Compare, 'rangeEnd'>[];
   /** A new lease, which the writes may use. */
@@ -117,7 +117,7 @@ export type ActRequest = {
   readonly release?: bigint | undefined;
 };
 
-export type ActResult = {
+export type LeaseTxnResult = {
   /** The store's revision after the last step. */
   readonly revision: number;
   /** Whether the compares held. */

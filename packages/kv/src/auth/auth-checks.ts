@@ -6,10 +6,10 @@
 import { hex, IntegerMap, mark, type Steps, utf8Text, utf8TextOrUndefined } from '@muster/base';
 import { idToHex, KvError, suggestAccessLine } from '@muster/contract';
 import type { Identity, Principal } from '../api/auth-api.ts';
-import type { ActRequest, PutRequest, RequestOp, TxnRequest } from '../api/types.ts';
+import type { LeaseTxnRequest, PutRequest, RequestOp, TxnRequest } from '../api/types.ts';
 import type { Command } from '../commands/commands.ts';
 import type { LeaseTable } from '../lease/lease-table.ts';
-import { toTxn } from '../txn/act.ts';
+import { toTxn } from '../txn/lease-txn.ts';
 import type { AuthStore } from './auth-store.ts';
 import { ALL_PERMISSIONS, type KeyPermissions } from './key-permissions.ts';
 
@@ -82,14 +82,19 @@ export function checkTxn(auth: AuthStore, origin: Principal, leases: LeaseTable,
   if (permissions !== undefined) requireTxn(permissions, leases, txn);
 }
 
-/** The lease that an act grants has no keys yet, and the one that it releases has none left, so neither needs a permission. */
-function checkAct(auth: AuthStore, origin: Principal, leases: LeaseTable, act: ActRequest): void {
+/** The lease that a lease transaction grants has no keys yet, and the one that it releases has none left, so neither needs a permission. */
+function checkLeaseTxn(
+  auth: AuthStore,
+  origin: Principal,
+  leases: LeaseTable,
+  leaseTxn: LeaseTxnRequest,
+): void {
   const permissions = permissionsOf(auth, origin);
   if (permissions === undefined) return;
 
   const checked = new IntegerMap<bigint, true>();
-  if (act.grant) checked.set(act.grant.id, true);
-  requireTxn(permissions, leases, toTxn(act), checked);
+  if (leaseTxn.grant) checked.set(leaseTxn.grant.id, true);
+  requireTxn(permissions, leases, toTxn(leaseTxn), checked);
 }
 
 /** Throws if the origin is not permitted to run the command. Any kind that is not listed requires the root role. */
@@ -103,8 +108,8 @@ export function checkCommand(auth: AuthStore, origin: Principal, leases: LeaseTa
     }
     case 'txn':
       return checkTxn(auth, origin, leases, command.txn);
-    case 'act':
-      return checkAct(auth, origin, leases, command.act);
+    case 'leaseTxn':
+      return checkLeaseTxn(auth, origin, leases, command.leaseTxn);
     case 'leaseRevoke':
     case 'leaseRevokeUnused':
       return checkLease(auth, origin, leases, command.id);
@@ -177,8 +182,8 @@ type Access = {
 };
 
 /** Lists the permissions on keys that `requireOp` asks for, to explain a refusal. */
-export function listAccesses(op: RequestOp | Extract<Command, { readonly type: 'act' }>): Access[] {
-  if (op.type === 'act') return listAccesses({ type: 'txn', txn: toTxn(op.act) });
+export function listAccesses(op: RequestOp | Extract<Command, { readonly type: 'leaseTxn' }>): Access[] {
+  if (op.type === 'leaseTxn') return listAccesses({ type: 'txn', txn: toTxn(op.leaseTxn) });
   if (op.type === 'none') return [];
   if (op.type === 'range') return [{ ...op.range, type: 'read' }];
   if (op.type === 'txn') {

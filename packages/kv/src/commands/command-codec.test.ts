@@ -242,8 +242,11 @@ test('a command that could not be read back is refused, and leaves nothing in th
 test('the last command keeps its number in the log, so none was inserted before it', () => {
   const bytes = encodeCommand({ member: 1n, sequence: 1 }, { type: 'leaseRevokeUnused', id: 1n }, 'internal');
   assert.equal((bytes[1] as number) & 0x3f, 27);
-  const act = encodeCommand({ member: 1n, sequence: 1 }, { type: 'act', act: { compare: [], writes: [] } });
-  assert.equal(act[1], 28);
+  const leaseTxn = encodeCommand(
+    { member: 1n, sequence: 1 },
+    { type: 'leaseTxn', leaseTxn: { compare: [], writes: [] } },
+  );
+  assert.equal(leaseTxn[1], 28);
 });
 
 test('a transaction of many large puts is copied once when it is encoded', (t) => {

@@ -74,12 +74,12 @@ export function decodeCommand(bytes: Uint8Array): {
 function readHead(reader: ByteReader) {
   const format = reader.u8();
   if (format !== FORMAT) throw reader.malformed(`a command of format ${format}`);
-  const tag = reader.u8();
-  const kind = tag & KIND_BITS;
-  if (kind >= KINDS.length || (tag & OF_USER && tag & INTERNAL))
+  const kindAndFlags = reader.u8();
+  const kind = kindAndFlags & KIND_BITS;
+  if (kind >= KINDS.length || (kindAndFlags & OF_USER && kindAndFlags & INTERNAL))
     throw reader.malformed('a command of unknown kind');
   const requestId = { member: reader.u64(), sequence: reader.varint() };
-  return { kind, requestId, origin: readOrigin(tag, reader) };
+  return { kind, requestId, origin: readOrigin(kindAndFlags, reader) };
 }
 
 const peekKind = (bytes: Uint8Array) => KINDS[(bytes[1] ?? 0) & KIND_BITS];
@@ -87,10 +87,10 @@ const peekKind = (bytes: Uint8Array) => KINDS[(bytes[1] ?? 0) & KIND_BITS];
 /** Returns the lease that an encoded command may revoke, if any. It decodes no other kind of command. */
 export function revokedLease(bytes: Uint8Array): bigint | undefined {
   const kind = peekKind(bytes);
-  if (kind !== 'leaseRevoke' && kind !== 'leaseRevokeUnused' && kind !== 'act') return undefined;
+  if (kind !== 'leaseRevoke' && kind !== 'leaseRevokeUnused' && kind !== 'leaseTxn') return undefined;
   const reader = new ByteReader(bytes);
   readHead(reader);
-  return kind === 'act' ? readRelease(reader) : reader.i64();
+  return kind === 'leaseTxn' ? readRelease(reader) : reader.i64();
 }
 
 /** Returns the member whose name and client URLs an encoded command publishes, if it is of that kind. */
@@ -110,7 +110,8 @@ export function isAuthCommand(command: Command): command is AuthCommand {
   return AUTH_KINDS.has(command.type);
 }
 
-function readOrigin(tag: number, reader: ByteReader): Principal {
-  if (tag & OF_USER) return { username: reader.text(), authRevision: reader.varint() } satisfies Identity;
-  return tag & INTERNAL ? 'internal' : 'anonymous';
+function readOrigin(kindAndFlags: number, reader: ByteReader): Principal {
+  if (kindAndFlags & OF_USER)
+    return { username: reader.text(), authRevision: reader.varint() } satisfies Identity;
+  return kindAndFlags & INTERNAL ? 'internal' : 'anonymous';
 }

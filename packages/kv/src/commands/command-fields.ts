@@ -5,13 +5,13 @@ import { readPermission, writePermission } from '../storage/auth-records.ts';
 import { ALARM_TYPES } from '../storage/state-records.ts';
 import type { AuthCommand, Command } from './commands.ts';
 import {
-  readAct,
   readDeleteRange,
+  readLeaseTxn,
   readOneOf,
   readPut,
   readTxn,
-  writeAct,
   writeDeleteRange,
+  writeLeaseTxn,
   writePut,
   writeTxn,
 } from './request-codec.ts';
@@ -113,5 +113,5 @@ export const COMMAND_FIELDS: Fields<Command> = {
   ...AUTH_FIELDS,
   storeEpoch: { epoch: u64, instead: optional(u64), revision: optional(u64) },
   leaseRevokeUnused: { id: i64 },
-  act: { act: { write: writeAct, read: readAct }, incarnation: optional(fixed) },
+  leaseTxn: { leaseTxn: { write: writeLeaseTxn, read: readLeaseTxn }, incarnation: optional(fixed) },
 };

@@ -1,6 +1,6 @@
 /** The replicated commands: every change of the state, as one entry of the log carries it. */
 import type { Permission } from '../api/auth-api.ts';
-import type { ActRequest, AlarmType, DeleteRangeRequest, PutRequest, TxnRequest } from '../api/types.ts';
+import type { AlarmType, DeleteRangeRequest, LeaseTxnRequest, PutRequest, TxnRequest } from '../api/types.ts';
 import type { LeaseCheckpoint } from '../lease/lease-table.ts';
 
 export type Command =
@@ -9,7 +9,7 @@ export type Command =
   | { readonly type: 'deleteRange'; readonly deleteRange: DeleteRangeRequest }
   | { readonly type: 'txn'; readonly txn: TxnRequest; readonly putTotalMax?: number }
   /** It needs version 2 of the peer protocol. `incarnation` belongs to the lease that it grants. */
-  | { readonly type: 'act'; readonly act: ActRequest; readonly incarnation?: number }
+  | { readonly type: 'leaseTxn'; readonly leaseTxn: LeaseTxnRequest; readonly incarnation?: number }
   | { readonly type: 'compact'; readonly revision: number; readonly physical: boolean }
   /** The proposer chooses `id`, which is never 0. For `incarnation`, see `LeaseRecord`. */
   | {

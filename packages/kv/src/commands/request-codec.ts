@@ -1,10 +1,10 @@
 /** Encodes the requests inside commands. An absent field costs only one bit of a flags byte. */
 import type { ByteReader, ByteWriter } from '@muster/base';
 import type {
-  ActRequest,
   Compare,
   DeleteRangeRequest,
   KeyWrite,
+  LeaseTxnRequest,
   PutRequest,
   RangeRequest,
   RequestOp,
@@ -116,15 +116,15 @@ function readOp(reader: ByteReader): RequestOp {
   }
 }
 
-// --- acts ---
+// --- lease transactions ---
 
 const HAS_RELEASE = 1;
 const HAS_GRANT = 2;
 const HAS_DELETION = 4;
 
 /** The lease to release comes first, so that `readRelease` finds it without decoding the rest. */
-export function writeAct(writer: ByteWriter, act: ActRequest): void {
-  const { compare, grant, writes, thenDelete, release } = act;
+export function writeLeaseTxn(writer: ByteWriter, leaseTxn: LeaseTxnRequest): void {
+  const { compare, grant, writes, thenDelete, release } = leaseTxn;
   writer.u8((release ? HAS_RELEASE : 0) | (grant ? HAS_GRANT : 0) | (thenDelete ? HAS_DELETION : 0));
   if (release) writer.u64(release);
   if (grant) {
@@ -136,7 +136,7 @@ export function writeAct(writer: ByteWriter, act: ActRequest): void {
   writer.list(writes, (write) => writeOp(writer, write));
 }
 
-export function readAct(reader: ByteReader): ActRequest {
+export function readLeaseTxn(reader: ByteReader): LeaseTxnRequest {
   const flags = reader.u8();
   return {
     release: flags & HAS_RELEASE ? reader.i64() : undefined,
@@ -154,7 +154,7 @@ export function readRelease(reader: ByteReader): bigint | undefined {
 function readKeyWrite(reader: ByteReader): KeyWrite {
   const op = readOp(reader);
   if (op.type === 'put' || op.type === 'deleteRange') return op;
-  throw reader.malformed('an act with an operation that writes no key');
+  throw reader.malformed('a lease transaction with an operation that writes no key');
 }
 
 // --- compares ---

@@ -1,12 +1,12 @@
 import { assertNever, mark, type Steps } from '@muster/base';
 import type { LeaseGrantRequest } from '../api/etcd-api.ts';
 import type {
-  ActResult,
   Alarm,
   DeleteRangeResult,
   EtcdPutResult,
   EtcdTxnResult,
   Event,
+  LeaseTxnResult,
   MemberInfo,
 } from '../api/types.ts';
 import type { AuthResult, AuthStore } from '../auth/auth-store.ts';
@@ -14,9 +14,9 @@ import { isAuthCommand } from '../commands/command-codec.ts';
 import type { Command } from '../commands/commands.ts';
 import { notifyChangeListener } from '../mvcc/change-listener.ts';
 import { type MvccStore, RevisionWriter } from '../mvcc/mvcc-store.ts';
-import { executeWrite, planAct } from '../txn/act.ts';
 import type { DeferredRead } from '../txn/deferred-reads.ts';
 import { DeleteLimit } from '../txn/delete-limit.ts';
+import { executeWrite, planLeaseTxn } from '../txn/lease-txn.ts';
 import { checkCompact, checkPut } from '../txn/preconditions.ts';
 import { checkKept, keptBy } from '../txn/storage-quota.ts';
 import {
@@ -39,7 +39,7 @@ export type ApplyResult =
       readonly deferredReads: readonly DeferredRead[];
     }
   | { readonly type: 'txn'; readonly txn: EtcdTxnResult; readonly deferredReads: readonly DeferredRead[] }
-  | { readonly type: 'act'; readonly act: ActResult; readonly hasReleased: boolean }
+  | { readonly type: 'leaseTxn'; readonly leaseTxn: LeaseTxnResult; readonly hasReleased: boolean }
   | { readonly type: 'compact' }
   | { readonly type: 'leaseGrant'; readonly id: bigint; readonly ttlSeconds: number }
   | { readonly type: 'leaseRevoke' }
@@ -55,7 +55,7 @@ export type ApplyResult =
 export type Applied = {
   readonly result: ApplyResult;
   readonly events: readonly Event[];
-  /** An act may write two revisions, and then these are the changes of the first. */
+  /** A lease transaction may write two revisions, and then these are the changes of the first. */
   readonly earlierEvents?: readonly Event[];
 };
 
@@ -93,8 +93,8 @@ export class Applier {
       case 'deleteRange':
       case 'txn':
         return yield* this.#write(command, deleteBytesMax);
-      case 'act':
-        return this.#act(command, deleteBytesMax);
+      case 'leaseTxn':
+        return this.#leaseTxn(command, deleteBytesMax);
       case 'compact':
         checkCompact(this.#store, command.revision);
         this.#options.onCompact(command.revision);
@@ -165,18 +165,18 @@ export class Applier {
     return { result, events: writer.events };
   }
 
-  #act(
-    { act, incarnation }: Extract<Command, { readonly type: 'act' }>,
+  #leaseTxn(
+    { leaseTxn, incarnation }: Extract<Command, { readonly type: 'leaseTxn' }>,
     deleteBytesMax: number | undefined,
   ): Applied {
     const store = this.#store;
-    const { grant, thenDelete, release } = act;
+    const { grant, thenDelete, release } = leaseTxn;
     const limit = deleteBytesMax === undefined ? undefined : new DeleteLimit(store, deleteBytesMax);
     store.counters.txns++;
-    const planned = planAct(store, act, limit);
+    const planned = planLeaseTxn(store, leaseTxn, limit);
     if (!planned) {
       const failed = { revision: store.currentRevision, succeeded: false, ttlSeconds: 0 };
-      return { result: { type: 'act', act: failed, hasReleased: false }, events: NO_EVENTS };
+      return { result: { type: 'leaseTxn', leaseTxn: failed, hasReleased: false }, events: NO_EVENTS };
     }
 
     const ttlSeconds = grant ? this.#grant(grant, incarnation) : 0;
@@ -191,9 +191,9 @@ export class Applier {
     if (hasReleased) this.#removeLease(release);
 
     const done = { revision: store.currentRevision, succeeded: true, ttlSeconds };
-    const result = { type: 'act', act: done, hasReleased } as const;
+    const result = { type: 'leaseTxn', leaseTxn: done, hasReleased } as const;
     if (!deletion || !writer.dirty) return { result, events: deletion ?? writer.events };
-    mark('kv: act-writes-two-revisions');
+    mark('kv: lease-txn-writes-two-revisions');
     return { result, events: deletion, earlierEvents: writer.events };
   }
 

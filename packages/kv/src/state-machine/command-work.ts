@@ -9,7 +9,7 @@ import { keyRange } from '../intervals/key-range.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import { decodeHead, type KeyHead } from '../storage/key-records.ts';
 import { WEIGHED_KEY_BYTES, weightOf } from '../storage/work-meter.ts';
-import { toTxn } from '../txn/act.ts';
+import { toTxn } from '../txn/lease-txn.ts';
 
 /** A part of a command whose work depends on the state: the keys of a range or of a lease, or a stored value. */
 export type OpenRead =
@@ -32,7 +32,7 @@ function addCommand(work: CommandWork, command: Command | RequestOp): void {
   if (command.type === 'put') addPut(work, command.put);
   else if (command.type === 'deleteRange') addRange(work, command.deleteRange, false);
   else if (command.type === 'txn') addTxn(work, command.txn);
-  else if (command.type === 'act') addTxn(work, toTxn(command.act));
+  else if (command.type === 'leaseTxn') addTxn(work, toTxn(command.leaseTxn));
   else if (command.type === 'leaseRevoke') work.reads.push({ lease: command.id });
 }
 

@@ -68,7 +68,7 @@ export type ApplyOutcome = {
   readonly revision: number;
   /** The changes of `revision`, in order of sub-revision; see `wantPrevValues` and `changeListener`. They must not change. */
   readonly events: readonly Event[];
-  /** An act may write two revisions, and then these are the changes of the one before `revision`. */
+  /** A lease transaction may write two revisions, and then these are the changes of the one before `revision`. */
   readonly earlierEvents?: readonly Event[];
 } & (
   | { readonly result: ApplyResult }
@@ -223,7 +223,7 @@ export class StateMachine {
       this.#bytesSince += cost;
       if (earlierEvents) return { revision, events, earlierEvents, result };
       // Only etcd's own calls are refused although they have taken place.
-      if (cost === 0 || cost < room || command.type === 'act') return { revision, events, result };
+      if (cost === 0 || cost < room || command.type === 'leaseTxn') return { revision, events, result };
       mark('kv: write-that-fills-the-store-takes-place');
       return { revision, events, error: new KvError('NO_SPACE'), applied: result };
     } catch (thrown) {

@@ -47,8 +47,8 @@ export interface EngineReader {
  * engine is closed. The storage that it needs is not reused until the view is closed.
  */
 export interface EngineView extends EngineReader {
-  /** The tag of the newest unit in the view. */
-  readonly tag: number;
+  /** The applied index of the newest unit in the view. */
+  readonly appliedIndex: number;
   /** To be called once it is no longer needed. Idempotent. */
   close(): void;
 }
@@ -56,16 +56,16 @@ export interface EngineView extends EngineReader {
 export interface Engine extends EngineReader {
   put(table: Table, key: Uint8Array, value: Uint8Array): void;
   delete(table: Table, key: Uint8Array): void;
-  /** Seals the open unit. `tag` (the applied index) is reported by `flushedTag` once the unit is durable. */
-  commit(tag: number): void;
+  /** Seals the open unit. `appliedIndex` is reported by `flushedIndex` once the unit is durable. */
+  commit(appliedIndex: number): void;
   /**
    * Hides the open unit until `resumeUnit`: reads see only sealed units, and writes are forbidden. This lets a command run
    * over many iterations of the event loop without exposing a half-done state.
    */
   suspendUnit(): void;
   resumeUnit(): void;
-  /** The tag of the newest durable unit; 0 when none. */
-  readonly flushedTag: number;
+  /** The applied index of the newest durable unit; 0 when none. */
+  readonly flushedIndex: number;
   /** Calls `done` once every unit sealed so far is durable, or with the error that prevents it. */
   flush(done: (error?: Error) => void): void;
   /** A view of every unit sealed so far, and perhaps of later ones; or the error that prevents it. */

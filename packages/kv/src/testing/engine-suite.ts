@@ -62,7 +62,7 @@ function viewChecks(check: Check): void {
     const rest: string[] = [];
     for (let step = running.next(); !step.done; step = running.next()) rest.push(utf8Text(step.value[1]));
     assert.deepEqual(rest, ['long', '1']);
-    assert.equal(view.tag, 3);
+    assert.equal(view.appliedIndex, 3);
     assert.equal(utf8Text(view.get('keys', long) as Uint8Array), 'long');
     assert.equal(view.get('keys', utf8('b')), undefined);
     assert.deepEqual(
@@ -87,7 +87,7 @@ function pointChecks(check: Check): void {
   check('a fresh engine is empty', (engine) => {
     for (const table of TABLES) assert.deepEqual([...engine.iterate(table)], []);
     assert.equal(engine.get('keys', utf8('a')), undefined);
-    assert.equal(engine.flushedTag, 0);
+    assert.equal(engine.flushedIndex, 0);
   });
 
   check('a write is read back at once, before any commit', (engine) => {
@@ -171,13 +171,13 @@ function rangeChecks(check: Check): void {
 }
 
 function durabilityChecks(check: Check): void {
-  check('flushedTag is the newest sealed tag once flush is done', async (engine) => {
+  check('flushedIndex is the newest sealed applied index once flush is done', async (engine) => {
     put(engine, 'keys', 'a=1');
     engine.commit(7);
     put(engine, 'meta', 'm=1');
     engine.commit(9);
     await flushed(engine);
-    assert.equal(engine.flushedTag, 9);
+    assert.equal(engine.flushedIndex, 9);
     assert.equal(engine.pendingBytes, 0);
   });
 
@@ -194,12 +194,12 @@ function durabilityChecks(check: Check): void {
     await done;
   });
 
-  check('a unit may be empty and a tag repeated', async (engine) => {
+  check('a unit may be empty and an applied index repeated', async (engine) => {
     engine.commit(3);
     put(engine, 'keys', 'a=1');
     engine.commit(3);
     await flushed(engine);
-    assert.equal(engine.flushedTag, 3);
+    assert.equal(engine.flushedIndex, 3);
     assert.deepEqual(texts(engine, 'keys'), ['a=1']);
   });
 
@@ -243,7 +243,7 @@ function twinChecks(check: Check): void {
     await fc.assert(
       fc.property(fc.array(step, { minLength: 50, maxLength: 300, size: 'max' }), async (steps) => {
         for (const [k] of [...engine.iterate('keys')]) engine.delete('keys', k);
-        engine.commit(++tag);
+        engine.commit(++appliedIndex);
         const twin: Twin = new Map();
         const sealed: Twin = new Map();
         for (const s of steps) await runStep(engine, { twin, sealed }, s, keyBytes);
@@ -255,7 +255,7 @@ function twinChecks(check: Check): void {
 }
 
 type Twin = Map<string, number>;
-let tag = 100;
+let appliedIndex = 100;
 
 const all = (engine: Engine): [string, number | undefined][] =>
   [...engine.iterate('keys')].map(([k, v]) => [binaryString(k), v[0]]);
@@ -275,7 +275,7 @@ async function runStep(
     twin.delete(binaryString(keyBytes(s.key)));
     assert.equal(engine.get('keys', keyBytes(s.key)), undefined);
   } else if (s.op === 'commit') {
-    engine.commit(++tag);
+    engine.commit(++appliedIndex);
     sealed.clear();
     for (const [k, v] of twin) sealed.set(k, v);
   } else if (s.op === 'flush') await flushed(engine);

@@ -25,7 +25,7 @@ test('crashCopy is the last sealed unit, whole, and leaves the original alone', 
   engine.put('keys', utf8('c'), utf8('1'));
   const copy = engine.crashCopy();
   assert.deepEqual(dump(copy), ['a=1', 'b=1']);
-  assert.equal(copy.flushedTag, 5);
+  assert.equal(copy.flushedIndex, 5);
   assert.deepEqual(dump(engine), ['a=3', 'c=1']);
 });
 
@@ -34,15 +34,15 @@ test('crashCopy can lose sealed units that are not durable, newest first, and no
   engine.put('keys', utf8('a'), utf8('1'));
   engine.commit(1);
   engine.flush(() => {});
-  for (const tag of [2, 3]) {
-    engine.put('keys', utf8('a'), utf8(String(tag)));
-    engine.commit(tag);
+  for (const appliedIndex of [2, 3]) {
+    engine.put('keys', utf8('a'), utf8(String(appliedIndex)));
+    engine.commit(appliedIndex);
   }
-  assert.equal(engine.flushedTag, 1);
+  assert.equal(engine.flushedIndex, 1);
   assert.ok(engine.pendingBytes > 0);
   const tags = [0, 1, 2, 9].map((lose) => engine.crashCopy(lose));
   assert.deepEqual(
-    tags.map((copy) => [dump(copy)[0], copy.flushedTag]),
+    tags.map((copy) => [dump(copy)[0], copy.flushedIndex]),
     [
       ['a=3', 3],
       ['a=2', 2],
@@ -60,7 +60,7 @@ test('replaceBy takes over the sealed state of another engine', () => {
   target.put('keys', utf8('old'), utf8('1'));
   target.replaceBy(source);
   assert.deepEqual(dump(target), ['new=1']);
-  assert.equal(target.flushedTag, 8);
+  assert.equal(target.flushedIndex, 8);
   target.put('keys', utf8('more'), utf8('1'));
   assert.deepEqual(dump(source), ['new=1', 'open=1']);
 });

@@ -14,7 +14,7 @@ type MemoryEngineOptions = {
 };
 
 type Undo = { readonly table: Table; readonly key: Uint8Array; readonly before: Uint8Array | undefined };
-type Unit = { readonly tag: number; readonly undo: readonly Undo[]; readonly bytes: number };
+type Unit = { readonly appliedIndex: number; readonly undo: readonly Undo[]; readonly bytes: number };
 
 /** The in-memory reference `Engine` for tests and simulation. It keeps an undo log of what is not durable. */
 export class MemoryEngine implements Engine {
@@ -28,14 +28,14 @@ export class MemoryEngine implements Engine {
     | undefined;
   #sealed: Unit[] = [];
   #sealedBytes = 0;
-  #flushedTag = 0;
+  #flushedIndex = 0;
 
   constructor(options: MemoryEngineOptions = {}) {
     this.#options = options;
   }
 
-  get flushedTag(): number {
-    return this.#flushedTag;
+  get flushedIndex(): number {
+    return this.#flushedIndex;
   }
 
   get pendingBytes(): number {
@@ -87,10 +87,13 @@ export class MemoryEngine implements Engine {
     }
   }
 
-  commit(tag: number): void {
+  commit(appliedIndex: number): void {
     assert(this.#suspended === undefined, 'a commit while the open unit is suspended');
-    assert(tag >= this.lastTag, () => `commit of tag ${tag} after ${this.lastTag}`);
-    this.#sealed.push({ tag, undo: this.#open, bytes: this.#openBytes });
+    assert(
+      appliedIndex >= this.lastAppliedIndex,
+      () => `commit of index ${appliedIndex} after ${this.lastAppliedIndex}`,
+    );
+    this.#sealed.push({ appliedIndex, undo: this.#open, bytes: this.#openBytes });
     this.#sealedBytes += this.#openBytes;
     this.#open = [];
     this.#openBytes = 0;
@@ -107,7 +110,7 @@ export class MemoryEngine implements Engine {
     this.flush(() => {
       const copy = this.crashCopy();
       done(undefined, {
-        tag: copy.flushedTag,
+        appliedIndex: copy.flushedIndex,
         get: (table, key) => copy.get(table, key),
         iterate: (table, bounds) => copy.iterate(table, bounds),
         close: () => {},
@@ -121,9 +124,9 @@ export class MemoryEngine implements Engine {
     return { total: bytes, inUse: bytes };
   }
 
-  /** The tag of the newest sealed unit, durable or not; 0 when none. */
-  get lastTag(): number {
-    return this.#sealed.at(-1)?.tag ?? this.#flushedTag;
+  /** The applied index of the newest sealed unit, durable or not; 0 when none. */
+  get lastAppliedIndex(): number {
+    return this.#sealed.at(-1)?.appliedIndex ?? this.#flushedIndex;
   }
 
   /** Returns the state after a crash: without the open unit and the newest `loseSealed` non-durable units. */
@@ -133,7 +136,7 @@ export class MemoryEngine implements Engine {
     const kept = Math.max(0, this.#sealed.length - loseSealed);
     copy.#revert(this.#open);
     for (const unit of this.#sealed.slice(kept).reverse()) copy.#revert(unit.undo);
-    copy.#flushedTag = this.#sealed[kept - 1]?.tag ?? this.#flushedTag;
+    copy.#flushedIndex = this.#sealed[kept - 1]?.appliedIndex ?? this.#flushedIndex;
     return copy;
   }
 
@@ -141,7 +144,7 @@ export class MemoryEngine implements Engine {
   replaceBy(source: MemoryEngine): void {
     const copy = source.crashCopy();
     this.#tables = copy.#tables;
-    this.#flushedTag = copy.#flushedTag;
+    this.#flushedIndex = copy.#flushedIndex;
     this.#open = [];
     this.#suspended = undefined;
     this.#sealed = [];
@@ -150,7 +153,7 @@ export class MemoryEngine implements Engine {
   }
 
   #makeDurable(): void {
-    this.#flushedTag = this.lastTag;
+    this.#flushedIndex = this.lastAppliedIndex;
     this.#sealed = [];
     this.#sealedBytes = 0;
   }

@@ -26,7 +26,7 @@ function stoppedByCorruption(command: Command): boolean {
   switch (command.type) {
     case 'put':
     case 'deleteRange':
-    case 'act':
+    case 'leaseTxn':
     case 'compact':
     case 'leaseGrant':
     case 'leaseRevoke':

@@ -22,8 +22,8 @@ export function commandCost(command: Command | RequestOp): number {
     case 'txn':
       // The more expensive branch counts.
       return Math.max(opsCost(command.txn.success), opsCost(command.txn.failure));
-    case 'act':
-      return opsCost(command.act.writes) + (command.act.grant ? LEASE_GRANT_COST : 0);
+    case 'leaseTxn':
+      return opsCost(command.leaseTxn.writes) + (command.leaseTxn.grant ? LEASE_GRANT_COST : 0);
     case 'leaseGrant':
       return LEASE_GRANT_COST;
     default:

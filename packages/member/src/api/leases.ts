@@ -2,13 +2,13 @@ import { LIMITS, Limiter } from '@muster/admission';
 import { runSteps, type Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import {
-  type ActRequest,
   type Command,
   checkLease,
   checkReadAll,
   checkUser,
   type EtcdApi,
   type EtcdCallOptions,
+  type LeaseTxnRequest,
   type Principal,
   type StateMachine,
 } from '@muster/kv';
@@ -29,7 +29,7 @@ const CHECKED_KEYS = 256;
 const SHORT_LIST_LEASES = 1024;
 
 /**
- * etcd's Lease service, and the acts that join grants and revokes to writes. These go through the log; the leader's `Lessor` answers
+ * etcd's Lease service, and the lease transactions that join grants and revokes to writes. These go through the log; the leader's `Lessor` answers
  * for renewals and time.
  */
 export function leaseService(calls: Calls) {
@@ -52,10 +52,10 @@ export function leaseService(calls: Calls) {
     },
 
     /** Needs the permissions of a transaction on the same keys. */
-    async act(request, options = {}) {
+    async leaseTxn(request, options = {}) {
       if (request.grant && eviction.isFull) await eviction.makeRoom(options);
-      const command = buildAct(member, request);
-      return calls.withHeader((await calls.write(command, options, 'act')).act);
+      const command = buildLeaseTxn(member, request);
+      return calls.withHeader((await calls.write(command, options, 'leaseTxn')).leaseTxn);
     },
 
     /** Needs write access to all keys of the lease. */
@@ -102,11 +102,11 @@ const raiseTtl = ({ options }: Member, ttlSeconds: number): number =>
 
 const newIncarnation = ({ options }: Member): number => 1 + options.prng.uint32();
 
-function buildAct(member: Member, act: ActRequest): Command {
-  if (!act.grant) return { type: 'act', act };
+function buildLeaseTxn(member: Member, leaseTxn: LeaseTxnRequest): Command {
+  if (!leaseTxn.grant) return { type: 'leaseTxn', leaseTxn };
 
-  const grant = { id: act.grant.id, ttlSeconds: raiseTtl(member, act.grant.ttlSeconds) };
-  return { type: 'act', act: { ...act, grant }, incarnation: newIncarnation(member) };
+  const grant = { id: leaseTxn.grant.id, ttlSeconds: raiseTtl(member, leaseTxn.grant.ttlSeconds) };
+  return { type: 'leaseTxn', leaseTxn: { ...leaseTxn, grant }, incarnation: newIncarnation(member) };
 }
 
 /** The keys are checked last, because a lease may get a key that the client must not read while the ids are listed. */

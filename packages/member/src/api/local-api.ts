@@ -11,7 +11,7 @@ import { watchService } from './watch.ts';
 
 /** `EtcdApi` over a member of this process. */
 export interface LocalApi extends EtcdApi {
-  act: NonNullable<EtcdApi['act']>;
+  leaseTxn: NonNullable<EtcdApi['leaseTxn']>;
   /** Whether calls need a user, as far as this member knows. */
   readonly authEnabled: boolean;
   /** Whether clients are refused because authentication is about to be enabled. */

@@ -27,8 +27,8 @@ export function beforeResponse(
   if (command.type === 'leaseGrant') startLease(member, command.id, origin);
   else if (command.type === 'leaseRevoke' || command.type === 'leaseRevokeUnused') {
     member.lessor.onRevoked(command.id);
-  } else if (command.type === 'act' && result.type === 'act' && result.act.succeeded) {
-    const { grant, release } = command.act;
+  } else if (command.type === 'leaseTxn' && result.type === 'leaseTxn' && result.leaseTxn.succeeded) {
+    const { grant, release } = command.leaseTxn;
     if (grant) startLease(member, grant.id, origin);
     if (release && result.hasReleased) member.lessor.onRevoked(release);
   }

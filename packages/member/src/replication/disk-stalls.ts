@@ -34,10 +34,10 @@ export class DiskStalls {
     const { raft, memoryLog, engine, backpressure, installer, options, isLeader, diskFull } = this.#member;
     if (installer.busy || diskFull !== undefined) return;
     const patience = Math.ceil(Math.max(LOG_STALL_MS, 2 * options.electionMs) / options.heartbeatMs);
-    const { flushedTag } = engine;
+    const { flushedIndex } = engine;
     const logIsLate = this.#log.tick(memoryLog.lastIndex, raft.status().commit, patience);
-    const wanted = backpressure.isPaused ? flushedTag + 1 : flushedTag;
-    const engineIsLate = this.#engine.tick(flushedTag, wanted, ENGINE_PATIENCE * patience);
+    const wanted = backpressure.isPaused ? flushedIndex + 1 : flushedIndex;
+    const engineIsLate = this.#engine.tick(flushedIndex, wanted, ENGINE_PATIENCE * patience);
     if (logIsLate || engineIsLate) {
       mark('member: disk-stalls');
       const waitsFor = logIsLate ? 'the log' : 'the data file';

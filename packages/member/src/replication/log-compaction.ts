@@ -13,7 +13,7 @@ const BACK_MS = 5000;
  */
 export function compactLog(member: MemberState & { readonly snapshotSender: SnapshotSender }): void {
   const { memoryLog: log, limits, engine, snapshotSender } = member;
-  const flushed = engine.flushedTag;
+  const flushed = engine.flushedIndex;
   const entries = flushed - log.compactedIndex;
   const tooMany = entries > limits.logEntriesMax;
   const keptBytes = catchUpBytes(member);
@@ -31,7 +31,7 @@ export function compactLog(member: MemberState & { readonly snapshotSender: Snap
 
 /** Drops the entries up to `index`, provided that the engine has flushed them. */
 function dropLogUpTo({ memoryLog: log, engine, options }: MemberState, index: number): void {
-  if (index <= log.compactedIndex || index > engine.flushedTag) return;
+  if (index <= log.compactedIndex || index > engine.flushedIndex) return;
   const term = log.term(index);
   if (term === undefined) return;
   log.compactTo(index);

@@ -64,8 +64,8 @@ export class MemberCounters {
     this.proposalsApplied++;
     if (!('result' in outcome)) return;
     if (command.type === 'leaseGrant') this.#options.observe?.('leaseTtlSeconds', command.ttlSeconds);
-    else if (outcome.result.type === 'act' && outcome.result.act.ttlSeconds > 0)
-      this.#options.observe?.('leaseTtlSeconds', outcome.result.act.ttlSeconds);
+    else if (outcome.result.type === 'leaseTxn' && outcome.result.leaseTxn.ttlSeconds > 0)
+      this.#options.observe?.('leaseTtlSeconds', outcome.result.leaseTxn.ttlSeconds);
     else if (command.type === 'memberPromote' && isOwn) this.learnersPromoted++;
   }
 

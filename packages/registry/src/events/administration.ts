@@ -1,4 +1,4 @@
-/** Makes events of changes of access and of backups. It is a layer around `EtcdApi`, so it sees them from every protocol. */
+/** Makes events of changes of access and of backups. It is an interceptor around `EtcdApi`, so it sees them from every protocol. */
 import { abridged, type Clock, EMPTY_BYTES, equalBytes, prefixEnd, utf8Text } from '@muster/base';
 import {
   ACCESS_ROLE,

@@ -1,4 +1,4 @@
-/** Names and logs the authors of changes. A layer around `EtcdApi` covers the keys that stand-alone gateways and other clients write. */
+/** Names and logs the authors of changes. An interceptor around `EtcdApi` covers the keys that stand-alone gateways and other clients write. */
 import { equalBytes, type Log, utf8, utf8Text } from '@muster/base';
 import type { Compare, EtcdApi, EtcdCallOptions, RequestOp, TxnRequest, WithHeader } from '@muster/kv';
 import {

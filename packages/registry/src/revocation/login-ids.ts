@@ -1,4 +1,4 @@
-/** Writes into each instance's document which login has registered it. A layer around `EtcdApi` covers direct writes. */
+/** Writes into each instance's document which login has registered it. An interceptor around `EtcdApi` covers direct writes. */
 import { utf8Text } from '@muster/base';
 import { unless } from '@muster/contract';
 import type { EtcdApi, EtcdCallOptions, PutRequest, RequestOp, TxnRequest } from '@muster/kv';

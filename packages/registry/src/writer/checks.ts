@@ -2,7 +2,7 @@
 
 import { EMPTY_BYTES, equalBytes, toSpan, utf8, utf8Text } from '@muster/base';
 import { type HealthCheck, ifModRevision, KvError, permitted } from '@muster/contract';
-import type { ActRequest, Compare, EtcdApi, EtcdCallOptions, KeyWrite, RequestOp } from '@muster/kv';
+import type { Compare, EtcdApi, EtcdCallOptions, KeyWrite, LeaseTxnRequest, RequestOp } from '@muster/kv';
 import {
   checkIndexKey,
   NO_PROBER_WARNING,
@@ -26,7 +26,7 @@ export async function planCheckKeys(
   lease: bigint,
   stored: StoredInstance,
   headers: HealthCheck['headers'],
-): Promise<Pick<ActRequest, 'compare' | 'writes'>> {
+): Promise<Pick<LeaseTxnRequest, 'compare' | 'writes'>> {
   const plan = { compare: [] as Compare[], writes: [] as KeyWrite[] };
   if (!stored.check) return plan;
   const { context, name, call } = change;

@@ -3,16 +3,16 @@
 import { conflictPauseMs, sleep } from '@muster/base';
 import { ifModRevision, KvError } from '@muster/contract';
 import type {
-  ActRequest,
-  ActResult,
   Compare,
   EtcdCallOptions,
   KeyValue,
+  LeaseTxnRequest,
+  LeaseTxnResult,
   PutRequest,
   WithHeader,
 } from '@muster/kv';
 import type { Author, InstanceId } from '@muster/services';
-import { type ActStore, performAct, type StoreContext } from '@muster/store-access';
+import { type LeaseTxnStore, performLeaseTxn, type StoreContext } from '@muster/store-access';
 import type { Audit } from '../events/audit.ts';
 import type { LoginOptions } from '../revocation/login-ids.ts';
 import type { SecretKeys } from '../secrets/secret-keys.ts';
@@ -22,8 +22,8 @@ import type { OverridePruner } from './override-pruner.ts';
 
 /** What all changes of one server share. */
 export type Writer = {
-  /** The store below the layers that inspect direct writes. The writer names authors and logins itself. */
-  readonly store: ActStore;
+  /** The store below the interceptors that inspect direct writes. The writer names authors and logins itself. */
+  readonly store: LeaseTxnStore;
   /** Whether the store is in this process, so that a serializable read costs no round trip. */
   readonly isMember: boolean;
   readonly audit: Audit;
@@ -47,7 +47,7 @@ export type InstanceWrite = {
 };
 
 /** What happens together with the write of an instance's key. */
-type Extras = Partial<ActRequest> & {
+type Extras = Partial<LeaseTxnRequest> & {
   /** The operator whom the new document names. */
   readonly author?: Author | undefined;
   /** What must hold for the key. By default it must be unchanged. */
@@ -110,8 +110,8 @@ export async function putIf(
   kv: KeyValue | undefined,
   write: Pick<PutRequest, 'value' | 'lease' | 'ignoreLease'>,
   { compare = [], grant, writes = [], thenDelete, release, author, condition }: Extras = {},
-): Promise<WithHeader<ActResult> | 'conflict' | 'lease left' | 'lease gone'> {
-  const act: ActRequest = {
+): Promise<WithHeader<LeaseTxnResult> | 'conflict' | 'lease left' | 'lease gone'> {
+  const leaseTxn: LeaseTxnRequest = {
     compare: [condition ?? ifModRevision(key, kv?.modRevision), ...compare],
     grant,
     writes: [{ type: 'put', put: { key, ...write } }, ...writes],
@@ -122,7 +122,7 @@ export async function putIf(
     if (author && !call.internal) writer.audit.logChange(key, author, call, revision);
   };
   try {
-    const result = await performAct(writer.store, act, call, audit);
+    const result = await performLeaseTxn(writer.store, leaseTxn, call, audit);
     if (result.succeeded) return result;
     return result.ttlSeconds > 0 ? 'lease left' : 'conflict';
   } catch (error) {

@@ -10,7 +10,7 @@ import {
   wantsCalls,
   withMembers,
 } from '@muster/services';
-import { performAct, revokeUnused } from '@muster/store-access';
+import { performLeaseTxn, revokeUnused } from '@muster/store-access';
 import { CAS_ATTEMPTS } from '../store/conditions.ts';
 import { buildAuthor } from './authors.ts';
 import { deleteCheckKeys } from './checks.ts';
@@ -143,8 +143,8 @@ async function deleteIf(
 ): Promise<Removal> {
   const { writer, key, call } = change;
   const writes: KeyWrite[] = [{ type: 'deleteRange', deleteRange: { key } }];
-  const act = { compare: [condition], writes, release: findRelease(listed) };
-  const { header, succeeded } = await performAct(writer.store, act, call);
+  const leaseTxn = { compare: [condition], writes, release: findRelease(listed) };
+  const { header, succeeded } = await performLeaseTxn(writer.store, leaseTxn, call);
   if (!succeeded) return 'conflict';
 
   await releaseCheck(change, listed);

@@ -61,9 +61,12 @@ export async function reuseLease(
 /** Returns the TTL that the store would grant. A store raises a short TTL to its own minimum, which only a grant reveals. */
 async function findGrantedTtl(change: InstanceWrite, ttlSeconds: number): Promise<number> {
   const { context, key, call } = change;
-  const trial = await context.api.leaseGrant({ id: implicitLeaseId(context.prng, key), ttlSeconds }, call);
-  await revokeUnused(context, trial.id, call);
-  return trial.ttlSeconds;
+  const testLease = await context.api.leaseGrant(
+    { id: implicitLeaseId(context.prng, key), ttlSeconds },
+    call,
+  );
+  await revokeUnused(context, testLease.id, call);
+  return testLease.ttlSeconds;
 }
 
 /** A heartbeat waits this long for the current state before it renews the lease without it. */

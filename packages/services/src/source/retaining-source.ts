@@ -3,9 +3,9 @@ import type { Revoked } from '@muster/contract';
 import { Listeners, type Off } from '@muster/contract/client';
 import { instanceIdentity, type KnownInstance, REGISTRATION_TTL_MS } from '../instance/instance.ts';
 import { isServing } from '../instance/serving.ts';
+import { type Confirm, getLeaseMs, Liveness, toConfirmedName } from './liveness.ts';
 import type { PortProbe, PortProbeResult } from './probe.ts';
 import { type InstanceSource, isRevoked, type SourceChange } from './source.ts';
-import { type Confirm, getLeaseMs, Liveness, toConfirmedName } from './standing.ts';
 
 /** A retained instance is probed about this often. */
 export const PROBE_INTERVAL_MS = 15_000;
@@ -34,8 +34,8 @@ type Retained = {
   /** The number of unanswered probes in a row. It starts just below the limit, so the instance is dropped if its first probe is unanswered. */
   missed: number;
   /** Whether the program at the instance's address counts as the instance. */
-  readonly standing: Liveness;
-  /** Whether its standing is valid and its last probe was accepted. */
+  readonly liveness: Liveness;
+  /** Whether its liveness is valid and its last probe was accepted. */
   isAnswering: boolean;
   /** Cancels the running probe, or the wait for the next probe. */
   cancel: Off;
@@ -132,7 +132,7 @@ export class RetainingSource implements InstanceSource {
 
   /** Returns what is left of a suspect's lease. That is 0 unless a wipe or a restore has removed the instance. */
   getLeaseLeftMs({ url = '' }: KnownInstance): number {
-    const leaseEndMs = this.#retained.get(url)?.standing.leaseEndMs ?? 0;
+    const leaseEndMs = this.#retained.get(url)?.liveness.leaseEndMs ?? 0;
     return Math.max(0, leaseEndMs - this.#options.clock.nowMs());
   }
 
@@ -218,16 +218,16 @@ export class RetainingSource implements InstanceSource {
 
     this.#dropLike(instance);
     const name = toConfirmedName(namespace, instance.service, instance.id);
-    const standing = new Liveness({
+    const liveness = new Liveness({
       clock,
       leaseLeftMs,
       ask: (report) => confirm(url, name, report),
-      onChange: () => this.#onStanding(url, retained),
+      onChange: () => this.#onLiveness(url, retained),
     });
     const retained: Retained = {
-      instance: toSuspect(instance, standing, false),
+      instance: toSuspect(instance, liveness, false),
       missed: PROBES_MISSED_MAX - 1,
-      standing,
+      liveness,
       isAnswering: false,
       cancel() {},
     };
@@ -237,8 +237,8 @@ export class RetainingSource implements InstanceSource {
     this.#probe(probe, url, retained);
   }
 
-  #onStanding(url: string, retained: Retained): void {
-    if (retained.standing.state === 'denied') this.#dropAt(url);
+  #onLiveness(url: string, retained: Retained): void {
+    if (retained.liveness.state === 'denied') this.#dropAt(url);
     else {
       this.#updateAnswering(retained);
       this.#touch(retained);
@@ -326,7 +326,7 @@ export class RetainingSource implements InstanceSource {
   }
 
   #updateAnswering(retained: Retained): void {
-    const isAnswering = retained.missed === 0 && retained.standing.state === 'valid';
+    const isAnswering = retained.missed === 0 && retained.liveness.state === 'valid';
     const gained = Number(isAnswering) - Number(retained.isAnswering);
     retained.isAnswering = isAnswering;
     this.#answering += gained;
@@ -341,8 +341,8 @@ export class RetainingSource implements InstanceSource {
 
   /** Brings the marks of a suspect up to date, and includes it in the next change. */
   #touch(retained: Retained): void {
-    const { instance, standing, isAnswering } = retained;
-    retained.instance = toSuspect(instance, standing, this.#isTrusting && isAnswering);
+    const { instance, liveness, isAnswering } = retained;
+    retained.instance = toSuspect(instance, liveness, this.#isTrusting && isAnswering);
     this.#touched.set(instanceIdentity(instance), retained.instance);
   }
 
@@ -399,10 +399,10 @@ export class RetainingSource implements InstanceSource {
   }
 }
 
-const isListed = ({ standing }: Retained): boolean => standing.state !== 'overdue';
+const isListed = ({ liveness }: Retained): boolean => liveness.state !== 'overdue';
 
-function stop({ standing, cancel }: Retained): void {
-  standing.close();
+function stop({ liveness, cancel }: Retained): void {
+  liveness.close();
   cancel();
 }
 

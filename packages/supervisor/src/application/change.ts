@@ -2,7 +2,7 @@ import type { ReplicaReader } from '../configs/reader.ts';
 import { canReload, Reload } from '../configs/reload.ts';
 import { describeVersions, hasTrial, haveSameTexts, listChanged } from '../configs/values.ts';
 import { DEADLINES } from '../core/deadlines.ts';
-import type { ConfigValues, FailedAttempt, Host, Turn } from '../core/host.ts';
+import type { ChangeLock, ConfigValues, FailedAttempt, Host } from '../core/host.ts';
 import type { MainLoop, Task } from '../core/main-loop.ts';
 import { Notices } from '../core/notices.ts';
 import { Poller } from '../core/poll.ts';
@@ -26,7 +26,7 @@ type ChangeState =
   | 'repairing'
   /** The change has failed, and the other hosts wait until this replica serves again. */
   | 'recovering'
-  /** The turn is passed on. */
+  /** The lock is released. */
   | 'leaving'
   | 'done';
 
@@ -40,7 +40,7 @@ export class Reconfiguration {
   readonly #replica: Replica;
   readonly #notices: Notices;
   readonly #machine: FiniteStateMachine<ChangeState>;
-  readonly #turn: Turn | undefined;
+  readonly #lock: ChangeLock | undefined;
   /** The attempts that have failed on any host. */
   readonly #failedAttempts: Task<readonly FailedAttempt[]> | undefined;
   /** Whether the registry takes instances. Only the way back from a trial asks. */
@@ -66,19 +66,19 @@ export class Reconfiguration {
     this.#notices = new Notices(host.say);
 
     const mayInterrupt = canReload(replica.instance, values) || changeStopsFirst(replica);
-    this.#turn = mayInterrupt ? host.registry.takeTurn(replica.spec) : undefined;
-    this.#failedAttempts = this.#turn && loop.track(this.#turn.granted);
+    this.#lock = mayInterrupt ? host.registry.requestChangeLock(replica.spec) : undefined;
+    this.#failedAttempts = this.#lock && loop.track(this.#lock.granted);
     this.#registry = new Poller(loop, async () => ({
       isUsable: await host.registry.takesInstances(replica.spec),
     }));
     this.#machine = new FiniteStateMachine<ChangeState>(loop, 'queueing', {
-      queueing: { next: () => this.#awaitTurn() },
+      queueing: { next: () => this.#awaitLock() },
       reloading: { enter: () => this.#startReload(), next: () => this.#awaitReload() },
       replacing: { enter: () => this.#startReplacement(), next: () => this.#awaitReplacement() },
       relaunching: { enter: () => this.#relaunch(), next: () => this.#awaitRelaunch() },
       repairing: { enter: () => this.#replace(undefined), next: () => this.#awaitRepair() },
       recovering: { next: () => this.#awaitRecovery() },
-      leaving: { enter: () => this.#passTurn(), next: () => this.#awaitFarewell() },
+      leaving: { enter: () => this.#releaseLock(), next: () => this.#awaitFarewell() },
       done: {},
     });
   }
@@ -93,7 +93,7 @@ export class Reconfiguration {
     return state === 'reloading' || state === 'replacing' || state === 'relaunching' || state === 'repairing';
   }
 
-  /** Ends the change if it still waits for its turn. */
+  /** Ends the change if it still waits for the lock. */
   yield(): void {
     if (this.#machine.state === 'queueing' && !this.#isCancelled) this.cancel();
   }
@@ -114,7 +114,7 @@ export class Reconfiguration {
     return this.#instance.startTime.findTimeoutMs(this.#replica.spec);
   }
 
-  #awaitTurn(): ChangeState | undefined {
+  #awaitLock(): ChangeState | undefined {
     const { instance, label } = this.#replica;
     const isCurrent = this.#replicas.findCurrent(this.reader) === this.#replica;
     const values = isCurrent && !this.#isCancelled ? this.reader.findDue(instance) : undefined;
@@ -138,10 +138,10 @@ export class Reconfiguration {
       );
 
     if (this.#heedFailures()) return 'leaving';
-    return this.#turn && canReload(instance, values) ? 'reloading' : 'replacing';
+    return this.#lock && canReload(instance, values) ? 'reloading' : 'replacing';
   }
 
-  /** Tells whether the program leaves a trial while the registry can give it neither a turn nor a new entry. Returns `undefined` until that is known. */
+  /** Tells whether the program leaves a trial while the registry can give it neither the lock nor a new entry. Returns `undefined` until that is known. */
   #mustRetreatAlone({ isRunning, delivery }: SupervisedInstance, values: ConfigValues): boolean | undefined {
     if (!isRunning || !hasTrial(delivery.values) || hasTrial(values)) return false;
 
@@ -217,7 +217,7 @@ export class Reconfiguration {
   /** Without `values`, the successor gets those of any other start. */
   #replace(values: ConfigValues | undefined): void {
     const { spec } = this.#replica;
-    const change = { old: this.#replica, delivery: values && { values, isOnProbation: true } };
+    const change = { old: this.#replica, delivery: values && { values, isUnproven: true } };
     this.#restart = new Restart(this.#loop, this.#host, this.#replicas, spec, { change }, this.#host.say);
   }
 
@@ -239,7 +239,7 @@ export class Reconfiguration {
   #awaitRecovery(): ChangeState | undefined {
     const replica = this.#replicas.findCurrent(this.reader);
     const isOver = !replica || replica.isUp || replica.isHeld;
-    if (isOver || this.#isCancelled || !this.#turn) return 'leaving';
+    if (isOver || this.#isCancelled || !this.#lock) return 'leaving';
 
     return this.#machine.hasLasted(this.#startTimeoutMs) ? 'leaving' : undefined;
   }
@@ -250,10 +250,10 @@ export class Reconfiguration {
     this.reader.giveUp(this.#instance, this.#values, this.#changed, { state: 'failed', reason });
   }
 
-  #passTurn(): void {
+  #releaseLock(): void {
     const suspects = this.#changed.map(({ versions }) => versions);
     const attempt = { code: this.#replica.spec.fields.version, suspects };
-    this.#farewell = this.#turn && this.#loop.track(this.#turn.end(this.#hasFailed ? attempt : undefined));
+    this.#farewell = this.#lock && this.#loop.track(this.#lock.end(this.#hasFailed ? attempt : undefined));
   }
 
   /** The process may be about to exit, and the other hosts must hear of a failure. */

@@ -470,8 +470,8 @@ export class Restart {
       const replica = this.#replicas.add(spec, index);
       this.#restored.push(replica);
       this.#say(`${replica.instance.id} is starting with the earlier settings`);
-      // Newer values wait for a change of their own, which has a turn and a proof.
-      const isSound = instance.hasServed && !instance.delivery.isOnProbation;
+      // Newer values wait for a change of their own, which has the lock and a proof.
+      const isSound = instance.hasServed && !instance.delivery.isUnproven;
       const earlier = replica.reader?.history.prepareStart(instance.delivery.values);
       replica.start(false, this.#options.change && isSound ? earlier : undefined);
     }

@@ -110,7 +110,7 @@ export class Supervisor {
     this.checkRestart(spec, options);
     let restart = await this.#replace(spec, options, say);
     const { isCancelled, culprit } = restart;
-    const isRetried = !isCancelled && !options.isCanary && culprit?.delivery.isOnProbation && !this.#shutdown;
+    const isRetried = !isCancelled && !options.isCanary && culprit?.delivery.isUnproven && !this.#shutdown;
     if (isRetried) {
       say(`${spec.key} is tried again, with the last configuration that has worked`);
       restart = await this.#replace(spec, options, say);

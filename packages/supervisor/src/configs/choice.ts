@@ -25,7 +25,7 @@ export class ValueChooser {
     );
   }
 
-  /** Lists what a program may start with, the best first. While `retreats`, newer values wait for a change of their own, which has a turn and a proof. */
+  /** Lists what a program may start with, the best first. While `retreats`, newer values wait for a change of their own, which has the lock and a proof. */
   listStarts(retreats: boolean): ConfigValues[] {
     const { spec, working, started = [], hasFallback } = this.#history;
     const latest = this.#entries.map(({ promoted }, index) => promoted ?? working[index] ?? NO_VALUE);
@@ -41,7 +41,7 @@ export class ValueChooser {
 
   /** Returns the values that the instance should have. In place of one that has failed, it keeps its own if that is sound. */
   findTarget({ delivery, isRunning, hasServed }: SupervisedInstance): ConfigValues {
-    const isSound = isRunning && hasServed && !delivery.isOnProbation;
+    const isSound = isRunning && hasServed && !delivery.isUnproven;
     const sound = isSound ? delivery.values : this.#findFallback();
     return this.#entries.map(({ wanted, promoted }, index) =>
       this.#chooseUsable([wanted, promoted], [sound[index]]),

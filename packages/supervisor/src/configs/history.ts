@@ -66,7 +66,7 @@ export class ValueHistory {
 
   /** Only a program that has served once is tried again with other values. Any other may be a job, and must not run twice. */
   prepareStart(values: ConfigValues): DeliveredValues {
-    return { values, isOnProbation: this.started !== undefined && !haveSameTexts(values, this.started) };
+    return { values, isUnproven: this.started !== undefined && !haveSameTexts(values, this.started) };
   }
 
   /** Takes only promoted values. */

@@ -108,7 +108,7 @@ export class ReplicaReader {
     if (lacking) return describeLack(lacking);
 
     let obstacle: string | undefined;
-    for (const values of this.#choice.listStarts(this.#hasFailedProbation())) {
+    for (const values of this.#choice.listStarts(this.#hasFailedUnproven())) {
       const verdict = this.history.findVerdict(values);
       if (!verdict) return undefined;
       if (verdict.refusal === undefined) return this.#admit(values);
@@ -142,7 +142,7 @@ export class ReplicaReader {
 
   /** Tells whether earlier values may mend a crash of the instance. A program that ends well without ever opening its port has done its job. */
   hasAlternative({ delivery, ending }: SupervisedInstance): boolean {
-    return delivery.isOnProbation && (ending?.status !== 0 || this.history.hasListened);
+    return delivery.isUnproven && (ending?.status !== 0 || this.history.hasListened);
   }
 
   /** `ValueChooser.isWithdrawn` explains it. */
@@ -156,10 +156,10 @@ export class ReplicaReader {
     this.#blame(suspects, outcome);
   }
 
-  /** Puts the failure of an instance down to its values, if those are on probation. */
+  /** Puts the failure of an instance down to its values, if those are unproven. */
   noteHarm(instance: SupervisedInstance): void {
-    const { values, isOnProbation } = instance.delivery;
-    if (isOnProbation)
+    const { values, isUnproven } = instance.delivery;
+    if (isUnproven)
       this.#blame(this.#choice.listSuspects(values), { state: 'failed', reason: describeHarm(instance) });
   }
 
@@ -273,9 +273,9 @@ export class ReplicaReader {
   }
 
   /** Tells whether the latest program has crashed on values that had yet to work, or was left with them by a failed reload. */
-  #hasFailedProbation(): boolean {
+  #hasFailedUnproven(): boolean {
     const latest = this.#latest;
-    if (!latest?.delivery.isOnProbation) return false;
+    if (!latest?.delivery.isUnproven) return false;
     return latest.hasCrashed || latest.givenUp !== undefined;
   }
 
@@ -296,25 +296,25 @@ export class ReplicaReader {
     return !instance.awaitsRegistry && this.#loop.hasReached(patientUntilMs);
   }
 
-  /** Gives the instance's values their present versions, and ends their probation once they are promoted and work. */
+  /** Gives the instance's values their present versions, and counts them as proven once they are promoted and work. */
   #confirm(instance: SupervisedInstance): void {
     const { delivery } = instance;
     const works = instance.hasBeenReadyFor(DEADLINES.restart.minReadyMs);
     const isLaunch = [instance.launchValues, this.history.working].every((known) =>
       haveSameTexts(known, delivery.values),
     );
-    if (works && isLaunch && !delivery.isOnProbation) this.history.noteStart();
+    if (works && isLaunch && !delivery.isUnproven) this.history.noteStart();
 
     const values = delivery.values.map((value, index) => {
       const wanted = this.#entries[index]?.wanted;
       return wanted && wanted.text === value.text ? wanted : value;
     });
-    const isOnProbation = hasTrial(values) || (delivery.isOnProbation && !works);
-    if (isOnProbation === delivery.isOnProbation && values.every((value) => delivery.values.includes(value)))
+    const isUnproven = hasTrial(values) || (delivery.isUnproven && !works);
+    if (isUnproven === delivery.isUnproven && values.every((value) => delivery.values.includes(value)))
       return;
 
-    instance.delivery = { values, isOnProbation };
-    if (!isOnProbation) this.history.noteWorking(this.#omitWithdrawn(values));
+    instance.delivery = { values, isUnproven };
+    if (!isUnproven) this.history.noteWorking(this.#omitWithdrawn(values));
     this.#loop.wake();
   }
 
@@ -380,7 +380,7 @@ export class ReplicaReader {
     index: number,
     isChanging: boolean,
   ): ConfigAnswer {
-    const { values, isOnProbation } = instance.delivery;
+    const { values, isUnproven } = instance.delivery;
     const target = this.#choice.findTarget(instance);
     if (wanted.text === undefined) {
       if (target[index]?.text !== undefined) return { state: 'refused', reason: NEEDS_VALUE };
@@ -388,7 +388,7 @@ export class ReplicaReader {
     }
 
     const isServed = !isChanging && values[index]?.text === wanted.text && instance.hasWorked;
-    if (isServed && !isOnProbation) return { state: 'taken' };
+    if (isServed && !isUnproven) return { state: 'taken' };
 
     const failure = this.#choice.findFailure(wanted);
     if (failure) return { state: failure.state, reason: failure.reason };

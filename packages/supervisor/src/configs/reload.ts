@@ -106,7 +106,7 @@ export class Reload {
     this.#remaining = [...reloads.values()].filter((reload) => reload !== undefined);
     this.#command = undefined;
 
-    this.#instance.delivery = { values, isOnProbation: true };
+    this.#instance.delivery = { values, isUnproven: true };
     this.#problem = this.#instance.folder?.write(values)?.reason;
   }
 

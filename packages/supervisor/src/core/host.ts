@@ -239,7 +239,7 @@ export interface SupervisorRegistry {
   /** Follows an entry of `configs` through outages, until the subscription is closed. */
   followConfig(spec: ServiceSpec, entry: ConfigSpec, following: FollowOptions): ConfigSubscription;
   /** Asks for the right to interrupt an instance of the service, which one host has at a time. */
-  takeTurn(spec: ServiceSpec): Turn;
+  requestChangeLock(spec: ServiceSpec): ChangeLock;
 }
 
 export type ReaderName = {
@@ -292,11 +292,11 @@ export type FailedAttempt = {
   readonly suspects: readonly string[];
 };
 
-/** A turn also ends some seconds after its process has died or has come to a halt. */
-export interface Turn {
-  /** Resolves when the turn has come, with the `failedAttempt` of recent turns. Rejects if the login may not ask for a turn. */
+/** Lets one host of a service at a time interrupt its program. The lock is also lost some seconds after its process has died or has come to a halt. */
+export interface ChangeLock {
+  /** Resolves when the lock is granted, with the `failedAttempt` of its recent holders. Rejects if the login may not ask for it. */
   readonly granted: Promise<readonly FailedAttempt[]>;
-  /** Passes the turn on, or stops waiting for it. */
+  /** Releases the lock, or stops waiting for it. */
   end(failedAttempt: FailedAttempt | undefined): Promise<void>;
 }
 

@@ -5,7 +5,7 @@ import type { StartTime } from './start-time.ts';
 export type DeliveredValues = {
   readonly values: ConfigValues;
   /** Whether the values are on trial, or have yet to show that they work. A crash is then put down to them. */
-  readonly isOnProbation: boolean;
+  readonly isUnproven: boolean;
 };
 
 /** An instance's place in its service. */

@@ -48,7 +48,7 @@ export class SupervisedInstance {
   /** The program, once it has been started. */
   program: Program | undefined;
   /** What the program was started with, or was last reloaded with. */
-  delivery: DeliveredValues = { values: [], isOnProbation: false };
+  delivery: DeliveredValues = { values: [], isUnproven: false };
   /** What the program was started with. */
   launchValues: ConfigValues = [];
   /** The last values that the program could not be changed to. */

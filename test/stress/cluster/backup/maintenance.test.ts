@@ -121,7 +121,7 @@ async function spoil(member: MusterMember, key: string): Promise<void> {
     spoilt++;
   }
   assert.equal(spoilt, 1);
-  engine.commit(engine.flushedTag);
+  engine.commit(engine.flushedIndex);
   await engine.close();
 }
 

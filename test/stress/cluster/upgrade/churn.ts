@@ -1,4 +1,4 @@
-/** Registers, overrides and deregisters instances at every member all the time, so that acts are under way whenever a member is replaced. */
+/** Registers, overrides and deregisters instances at every member all the time, so that lease transactions are under way whenever a member is replaced. */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { InstanceList } from '@muster/contract';
@@ -36,9 +36,9 @@ async function live(url: string, isKept: boolean): Promise<boolean> {
   return true;
 }
 
-/** Starts the load. The result ends it, and checks at each member that all acknowledged acts have taken effect. */
+/** Starts the load. The result ends it, and checks at each member that all acknowledged lease transactions have taken effect. */
 export function startChurn(memberUrls: readonly string[], faults: Faults, signal: AbortSignal) {
-  /** The weight of each instance whose last act was acknowledged, or `undefined` if that has removed it. */
+  /** The weight of each instance whose last lease transaction was acknowledged, or `undefined` if that has removed it. */
   const weights = new Map<string, number | undefined>();
   let isOver = false;
   const loops = memberUrls.map(async (server, member) => {

@@ -25,7 +25,7 @@ function run(root: string, what: string, killBefore: number): Life {
 /** All units up to a tag that is not older, nothing else, and no leftovers; and it can be replaced again. */
 async function check(root: string, what: string, { tag }: Life): Promise<void> {
   const engine = openEngine(`${root}/kv`);
-  const found = engine.flushedTag;
+  const found = engine.flushedIndex;
   assert.ok(found >= tag, `tag ${tag} was durable, the engine stands at ${found}`);
   const revisions = [...engine.iterate('revisions')];
   assert.equal(revisions.length, found);

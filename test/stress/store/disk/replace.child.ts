@@ -16,7 +16,7 @@ function say(line: string): void {
 }
 
 function write(count: number): void {
-  for (let tag = engine.flushedTag + 1, end = tag + count; tag < end; tag++) {
+  for (let tag = engine.flushedIndex + 1, end = tag + count; tag < end; tag++) {
     for (const [table, key, value] of createUnit(tag)) engine.put(table, key, value);
     engine.commit(tag);
   }
@@ -47,14 +47,14 @@ const store = await openSnapshotStore(`${root}/snap`, engine, { fs });
 const { name } = await new Promise<{ name: string }>((resolve, reject) =>
   store.create((error, snapshot) => (error ? reject(error) : resolve(snapshot))),
 );
-if (what === 'install') say(`e ${engine.flushedTag}`);
+if (what === 'install') say(`e ${engine.flushedIndex}`);
 write(40);
 await flush();
-if (what === 'defragment') say(`e ${engine.flushedTag}`);
+if (what === 'defragment') say(`e ${engine.flushedIndex}`);
 armed = true;
 if (what === 'defragment') await store.defragment();
 else await called((done) => store.install(name, done));
 write(10);
 await flush();
-say(`e ${engine.flushedTag}`);
+say(`e ${engine.flushedIndex}`);
 await engine.close();

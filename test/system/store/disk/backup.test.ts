@@ -219,7 +219,7 @@ test('what a snapshot holds is restored: history, leases and their keys, alarms,
     while (!again.compactStep());
     while (!machine.compactStep());
     again.flushMeta();
-    engine.commit(engine.flushedTag);
+    engine.commit(engine.flushedIndex);
     seal(from);
     assert.deepEqual(await kept(engine), await kept(from.engine));
   });
@@ -386,7 +386,7 @@ test('a bumped revision is that of the store, and stays so through another snaps
       assert.equal(machine.compactRevision, markCompacted ? 1004 : -1);
       while (!machine.compactStep());
       machine.flushMeta();
-      engine.commit(engine.flushedTag);
+      engine.commit(engine.flushedIndex);
       mkdirSync(`${options.dataDir}/snap`, { recursive: true });
       return readFileSync(await save({ root: options.dataDir, engine, machine }));
     });

@@ -45,7 +45,7 @@ async function checkLog(root: string, acknowledged: number): Promise<void> {
 
 async function checkEngine(root: string, acknowledged: number): Promise<void> {
   const engine = openEngine(`${root}/kv`);
-  const tag = engine.flushedTag;
+  const tag = engine.flushedIndex;
   assert.ok(tag >= acknowledged, `tag ${acknowledged} was flushed, the engine stands at ${tag}`);
   const revisions = [...engine.iterate('revisions')];
   assert.equal(revisions.length, tag);

@@ -46,7 +46,7 @@ function compare(engine: LmdbEngine, twin: Map<string, number>, bounds: Bounds, 
 test('keys of any length keep their order, whatever is written, deleted and flushed', async (t) => {
   expectMarks(
     t,
-    'disk: open-unit-split-off-a-layer',
+    'disk: open-unit-split-off-a-write-set',
     'disk: room-of-long-keys-emptied',
     'disk: link-of-long-keys-split',
   );

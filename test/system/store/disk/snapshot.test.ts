@@ -79,14 +79,14 @@ test('a snapshot made here, sent and installed there gives the same state, which
   assert.equal(Buffer.from(raftMeta).toString(), 'at 42');
   await send(a.store, b.store, name, 10_007);
   await install(b.store, name);
-  assert.equal(b.engine.flushedTag, 42);
+  assert.equal(b.engine.flushedIndex, 42);
   assert.deepEqual(content(b.engine), content(a.engine));
   b.engine.put('keys', utf8('after'), utf8('1'));
   b.engine.commit(43);
   await flush(b.engine);
   await b.engine.close();
   const again = openEngine(`${b.root}/kv`);
-  assert.equal(again.flushedTag, 43);
+  assert.equal(again.flushedIndex, 43);
   assert.equal(Buffer.from(again.get('keys', utf8('after')) as Uint8Array).toString(), '1');
   assert.deepEqual(readdirSync(`${b.root}/kv`).sort(), ['data.mdb', 'data.mdb-lock']);
   await again.close();
@@ -117,7 +117,7 @@ test('a snapshot stands at one commit, however many follow while it is made', as
   await send(store, other.store, name, 1 << 20);
   await install(other.store, name);
   const moving = other.engine.get('keys', utf8('~moving'));
-  const at = other.engine.flushedTag;
+  const at = other.engine.flushedIndex;
   assert.ok(at >= 10);
   if (at > 10) {
     assert.equal(Buffer.from(moving as Uint8Array).toString(), String(at));
@@ -228,7 +228,7 @@ test('a failure while installing, at any step, leaves the old state or the new o
     armed = true;
     await assert.rejects(install(b.store, name), /told to fail/);
     armed = false;
-    const expected = b.engine.flushedTag === 42 ? content(a.engine) : before;
+    const expected = b.engine.flushedIndex === 42 ? content(a.engine) : before;
     assert.deepEqual(content(b.engine), expected, step);
     b.engine.put('keys', utf8('goes on'), utf8('1'));
     b.engine.commit(100);
@@ -308,7 +308,7 @@ for (const what of ['a defragmented file', 'an installed file'] as const) {
     await engine.close();
     const left = readdirSync(`${root}/kv`).sort();
     const again = openEngine(`${root}/kv`);
-    const tag = again.flushedTag;
+    const tag = again.flushedIndex;
     await again.close();
     assert.equal(tag, 8);
     assert.deepEqual(left, ['data.mdb', 'data.mdb-lock']);
@@ -371,7 +371,7 @@ test('without descriptors for a new data file the old one is not replaced', asyn
   missing = false;
   await store.defragment();
   await install(store, name);
-  assert.equal(engine.flushedTag, 42);
+  assert.equal(engine.flushedIndex, 42);
   await close();
 });
 

@@ -35,7 +35,7 @@ function appendMore(): void {
   }
 }
 
-let tag = engine.flushedTag;
+let tag = engine.flushedIndex;
 function commitMore(): void {
   for (let i = 0; i < 5 && engine.pendingBytes < 20_000; i++) {
     tag++;
@@ -48,8 +48,8 @@ function commitMore(): void {
   setImmediate(commitMore);
 }
 setInterval(() => {
-  const { flushedTag } = engine;
-  if (flushedTag > 0) say(`e ${flushedTag}`);
+  const { flushedIndex } = engine;
+  if (flushedIndex > 0) say(`e ${flushedIndex}`);
 }, 5);
 
 appendMore();

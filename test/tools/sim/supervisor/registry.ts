@@ -11,7 +11,7 @@ import type { Version } from './scenario.ts';
 import type { World } from './world.ts';
 
 /** A registry that answers late, and not at all while it is away. */
-export class SimulatedRegistry implements Omit<SupervisorRegistry, 'followConfig' | 'takeTurn'> {
+export class SimulatedRegistry implements Omit<SupervisorRegistry, 'followConfig' | 'requestChangeLock'> {
   /** Runs when the registry is back. */
   onReturn = () => {};
   /** The latest listing with each id. */

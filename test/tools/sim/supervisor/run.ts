@@ -75,7 +75,7 @@ function createHost(world: World, registry: SimulatedRegistry, oracle: Oracle): 
     oracle.programs.find(({ isAlive, launch }) => isAlive && launch.port === port);
   const refuse = () => assert.fail('these applications have no configs');
   return {
-    registry: Object.assign(registry, { followConfig: refuse, takeTurn: refuse }),
+    registry: Object.assign(registry, { followConfig: refuse, requestChangeLock: refuse }),
     configs: { check: refuse, readSaved: refuse, save: refuse },
     say: world.log,
     createId: ({ key }) => `${key}-${++lastNumber}`,

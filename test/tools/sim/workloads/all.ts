@@ -1,5 +1,5 @@
 import type { WorkloadMaker } from '../workload.ts';
-import { Acts } from './acts.ts';
+import { LeaseTxns } from './lease-txns.ts';
 import { Leases } from './leases.ts';
 import { elections, locks } from './locks.ts';
 import { LongCommands } from './long-commands.ts';
@@ -14,7 +14,7 @@ import { Watchers } from './watchers.ts';
 export const WORKLOADS: Readonly<Record<string, WorkloadMaker>> = {
   register: { chance: 1, make: (cluster) => new Register(cluster) },
   lease: { chance: 0.5, make: (cluster) => new Leases(cluster) },
-  acts: { chance: 0.5, make: (cluster) => new Acts(cluster) },
+  acts: { chance: 0.5, make: (cluster) => new LeaseTxns(cluster) },
   lock: { chance: 0.3, make: locks },
   election: { chance: 0.3, make: elections },
   watch: { chance: 0.6, make: (cluster) => new Watchers(cluster) },

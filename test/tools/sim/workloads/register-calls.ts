@@ -1,7 +1,7 @@
 /** Generates every kind of call on a few keys, in the form that the history records. */
 import { type Prng, prefixEnd, utf8, utf8Text } from '@muster/base';
 import type { EtcdApi, KeyValue, KeyWrite } from '@muster/kv';
-import { performAct } from '../../../../packages/store-access/src/index.ts';
+import { performLeaseTxn } from '../../../../packages/store-access/src/index.ts';
 import { type Call, compareOf, seenIn } from '../../../suites/model/ask.ts';
 import type { Action, Answer, Compare, Seen } from '../../../suites/model/history.ts';
 
@@ -120,7 +120,7 @@ export class RegisterCalls {
     );
     const invoke = async (api: EtcdApi): Promise<Answer> => {
       const act = { compare: compare.map(compareOf), writes };
-      const { revision, succeeded } = await performAct({ api, log: NO_LOG }, act, {});
+      const { revision, succeeded } = await performLeaseTxn({ api, log: NO_LOG }, act, {});
       return { revision, succeeded, results: succeeded ? success.map(() => ({ type: 'put' })) : [] };
     };
     return { compare, success, failure: [], invoke };

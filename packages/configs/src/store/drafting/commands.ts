@@ -8,7 +8,7 @@ import { noSuchLayer, readHistory } from '../history.ts';
 import { describeLayer, type LayerId, toLayerId, toLayerKey } from '../layer-id.ts';
 import { cut } from '../own-store.ts';
 import type { PlainKeys, StoreParts } from '../parts.ts';
-import { createPatcher, writeInTurn } from '../patches.ts';
+import { createPatcher, writeQueued } from '../patches.ts';
 import { type ChangeRecord, type LayerVersion, signVersions } from '../records.ts';
 import { findCandidate } from '../table.ts';
 import type { ChangeDraft } from '../writer.ts';
@@ -101,7 +101,7 @@ export class ConfigCommands {
     const patchLayer = createPatcher(this.#parts, id, patch, call);
     const mayWait = !dryRun && !precondition;
     const yieldsTo = ({ progress }: ChangeRecord): boolean => mayWait && (!now || progress.plan.now === true);
-    return writeInTurn(this.#parts, id, { yieldsTo, signal }, (requireFree) => {
+    return writeQueued(this.#parts, id, { yieldsTo, signal }, (requireFree) => {
       const listEdits = (): Promise<Edit[]> => {
         requireFree();
         return patchLayer();

@@ -136,7 +136,7 @@ export function listingJson(
   return chunkedJson(context, hono, encodeChunks(body, listing), listing.bytes, headers);
 }
 
-/** Like `listingJson`, for JSON of about `bytes` that comes in chunks. Each is taken in a turn of its own if they are long. */
+/** Like `listingJson`, for JSON of about `bytes` that comes in chunks. Each is taken in a time slice of its own if they are long. */
 export function chunkedJson(
   context: V1Context,
   hono: Context,

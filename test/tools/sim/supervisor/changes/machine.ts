@@ -1,6 +1,7 @@
 /** One host of the service, with its cache and one process of `musterd run` or `musterd up` at a time. */
 import type { Clock } from '@muster/base';
 import {
+  type ChangeLock,
   type ConfigFolder,
   type ConfigValues,
   type Fault,
@@ -11,7 +12,6 @@ import {
   type SavedEntry,
   type ServiceSpec,
   Supervisor,
-  type Turn,
 } from '../../../../../packages/supervisor/src/index.ts';
 import type { SimulatedListing, SimulatedRegistry } from '../registry.ts';
 import type { Version } from '../scenario.ts';
@@ -34,7 +34,7 @@ export type Surroundings = {
 type Process = {
   isDead: boolean;
   readonly listings: SimulatedListing[];
-  readonly turns: Turn[];
+  readonly turns: ChangeLock[];
   supervisor?: Supervisor;
   service?: LoneService;
   loop?: MainLoop;
@@ -168,7 +168,7 @@ export class Machine {
     return delegate<Host['registry']>(registry, {
       createListing: (spec, id) =>
         keep(process.listings, registry.createListing(spec, id) as SimulatedListing),
-      takeTurn: () => keep(process.turns, store.takeTurn()),
+      requestChangeLock: () => keep(process.turns, store.requestChangeLock()),
       followConfig: (_, { source }, following) => {
         const subscription = store.subscribe(source.join(), following);
         subscription.onAnswer = (value, answer) => oracle.checkAnswer(this, subscription, value, answer);

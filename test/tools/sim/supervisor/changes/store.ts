@@ -1,11 +1,11 @@
 /** The registry's side of configurations: values, rollouts, and the lock by which hosts take turns. */
 import type {
+  ChangeLock,
   ConfigAnswer,
   ConfigSubscription,
   EntryValue,
   FailedAttempt,
   FollowOptions,
-  Turn,
 } from '../../../../../packages/supervisor/src/index.ts';
 import type { SimulatedRegistry } from '../registry.ts';
 import type { World } from '../world.ts';
@@ -126,7 +126,7 @@ export class SimulatedStore {
     if (this.#registry.isUp) for (const subscription of this.#subscriptions) this.#instruct(subscription);
   }
 
-  takeTurn(): Turn {
+  requestChangeLock(): ChangeLock {
     const granted = Promise.withResolvers<readonly FailedAttempt[]>();
     const grant = () => void this.#registry.serve().then(() => granted.resolve([...this.#failedAttempts]));
     if (this.#queue.push(grant) === 1) grant();

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@muster/base/testing';
-import { CONFIRMATION_MS, Liveness } from './standing.ts';
+import { CONFIRMATION_MS, Liveness } from './liveness.ts';
 
 function setup(leaseLeftMs: number) {
   const clock = new ManualClock();
@@ -10,57 +10,57 @@ function setup(leaseLeftMs: number) {
     questions.push(report);
     return () => {};
   };
-  const standing = new Liveness({ clock, ask, leaseLeftMs, onChange() {} });
+  const liveness = new Liveness({ clock, ask, leaseLeftMs, onChange() {} });
   const answer = (isConfirmed: boolean) => questions.at(-1)?.(isConfirmed);
-  return { clock, standing, questions, answer };
+  return { clock, liveness, questions, answer };
 }
 
 test('a confirmation counts until its connection breaks, however often that happens over time', () => {
-  const { clock, standing, answer } = setup(0);
+  const { clock, liveness, answer } = setup(0);
   for (let i = 0; i < 20; i++) {
-    assert.equal(standing.state, 'awaited');
+    assert.equal(liveness.state, 'awaited');
     answer(true);
     clock.advance(60_000);
-    assert.equal(standing.state, 'valid');
+    assert.equal(liveness.state, 'valid');
     answer(false);
     clock.advance(100);
   }
 });
 
 test('an instance that is slow to answer is silent, and counts once it has answered', () => {
-  const { clock, standing, answer } = setup(0);
+  const { clock, liveness, answer } = setup(0);
   clock.advance(CONFIRMATION_MS);
-  assert.equal(standing.state, 'silent');
+  assert.equal(liveness.state, 'silent');
   answer(true);
-  assert.equal(standing.state, 'valid');
+  assert.equal(liveness.state, 'valid');
 });
 
 test('nobody waits for an instance that has failed a question, early or late', () => {
   for (const afterMs of [0, CONFIRMATION_MS]) {
-    const { clock, standing, answer } = setup(0);
+    const { clock, liveness, answer } = setup(0);
     clock.advance(afterMs);
     answer(false);
     clock.advance(CONFIRMATION_MS);
-    assert.equal(standing.state, 'overdue');
+    assert.equal(liveness.state, 'overdue');
   }
 });
 
 for (const confirmsBriefly of [false, true]) {
   test(`a program that ${confirmsBriefly ? 'confirms and hangs up' : 'does not confirm'} is asked five times`, () => {
-    const { clock, standing, questions, answer } = setup(0);
+    const { clock, liveness, questions, answer } = setup(0);
     for (let i = 0; i < 5; i++) {
       if (confirmsBriefly) answer(true);
       answer(false);
       clock.advance(10_000);
     }
-    assert.deepEqual([standing.state, questions.length], ['denied', 5]);
+    assert.deepEqual([liveness.state, questions.length], ['denied', 5]);
   });
 }
 
 test('an instance that a wipe has removed is asked when its lease would have ended', () => {
-  const { clock, standing, questions } = setup(15_000);
+  const { clock, liveness, questions } = setup(15_000);
   clock.advance(14_999);
-  assert.deepEqual([standing.state, questions.length], ['valid', 0]);
+  assert.deepEqual([liveness.state, questions.length], ['valid', 0]);
   clock.advance(1);
-  assert.deepEqual([standing.state, questions.length], ['awaited', 1]);
+  assert.deepEqual([liveness.state, questions.length], ['awaited', 1]);
 });

@@ -1,17 +1,17 @@
-/** The supervisor's `Turn`, as a lock among the keys of the service. Its role covers those, and no instance has an id with `~`. */
+/** The supervisor's `ChangeLock`, as a lock among the keys of the service. Its role covers those, and no instance has an id with `~`. */
 import { createHash } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { orElse } from '@muster/base';
 import { DEFAULT_NAMESPACE } from '@muster/contract';
 import type { Client, Lock, MusterError } from '@muster/sdk';
 import { servicesPrefix, toLaneNamespace } from '@muster/services';
-import { DEADLINES, type FailedAttempt, type ServiceSpec, type Turn } from '@muster/supervisor';
+import { type ChangeLock, DEADLINES, type FailedAttempt, type ServiceSpec } from '@muster/supervisor';
 import type { SharedClient } from './agent.ts';
 
 /** The record of a failure outlasts its process, which the failure may have ended. */
 const FAILURE_TTL = '1h';
 
-export class LockTurn implements Turn {
+export class RegistryChangeLock implements ChangeLock {
   readonly granted: Promise<readonly FailedAttempt[]>;
   readonly #muster: Client;
   readonly #prefix: string;
@@ -43,7 +43,7 @@ export class LockTurn implements Turn {
     return attempts;
   }
 
-  /** The next host must not have its turn before it can read this. If the registry stays away, the lock is lost anyway. */
+  /** The next host must not get the lock before it can read this. If the registry stays away, the lock is lost anyway. */
   async #record(attempt: string): Promise<void> {
     const key = `${this.#prefix}~failed/${createHash('sha256').update(attempt).digest('hex')}`;
     const put = () => this.#muster.kv.put(key, attempt, { ttl: FAILURE_TTL });

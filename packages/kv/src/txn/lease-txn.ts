@@ -1,7 +1,7 @@
-/** Applies the compares and writes of an act. It touches only a few single keys, so it never takes more than one step. */
+/** Applies the compares and writes of a lease transaction. It touches only a few single keys, so it never takes more than one step. */
 import { EMPTY_BYTES, equalBytes, mark, runSteps } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { ActRequest, KeyWrite, RequestOp, TxnRequest } from '../api/types.ts';
+import type { KeyWrite, LeaseTxnRequest, RequestOp, TxnRequest } from '../api/types.ts';
 import type { MvccStore, RevisionWriter } from '../mvcc/mvcc-store.ts';
 import type { KeyHead } from '../storage/key-records.ts';
 import { holdsFor } from './compare.ts';
@@ -14,20 +14,20 @@ const keyOf = (write: KeyWrite): Uint8Array => (write.type === 'put' ? write.put
 const ifLive = (head: KeyHead | undefined) => (head?.deleted ? undefined : head);
 
 /** Returns a transaction on the same keys, which needs the same permissions and as much room. */
-export function toTxn({ compare, writes, thenDelete }: ActRequest): TxnRequest {
+export function toTxn({ compare, writes, thenDelete }: LeaseTxnRequest): TxnRequest {
   const deletion: RequestOp[] = thenDelete ? [{ type: 'deleteRange', deleteRange: { key: thenDelete } }] : [];
   return { compare, success: writes, failure: deletion };
 }
 
 /** Returns the writes, or `undefined` if a compare fails. It throws whatever could keep a step from happening, and changes nothing. */
-export function planAct(
+export function planLeaseTxn(
   store: MvccStore,
-  { compare, grant, writes }: ActRequest,
+  { compare, grant, writes }: LeaseTxnRequest,
   limit: DeleteLimit | undefined,
 ): PlannedWrite[] | undefined {
   const heads = compare.map(({ key }) => store.head(key));
   if (!compare.every((each, at) => holdsFor(store, each, ifLive(heads[at])))) {
-    mark('kv: act-finds-a-changed-key');
+    mark('kv: lease-txn-finds-a-changed-key');
     return undefined;
   }
 

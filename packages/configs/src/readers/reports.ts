@@ -1,13 +1,13 @@
 /** The reports in which servers tell each other about their readers, and their sum. */
 
 import { type LayerId, listLayers, toLayerId, toLayerKey } from '../store/layer-id.ts';
-import type { Census, ReaderFacts } from './facts.ts';
+import type { ReaderFacts, ReaderList } from './facts.ts';
 
 /** Stands for a reader's reason that could quote a secret, or name one of its fields. */
 export const HIDDEN_REASON = 'its reason is shown only to those who may read its secret';
 
-export type CensusQuestion = {
-  /** The census covers the readers of any of these layers. */
+export type ReaderListQuestion = {
+  /** The list covers the readers of any of these layers. */
   readonly layers: readonly LayerId[];
   /** The id of the change about which the readers' answers are wanted. */
   readonly rollout?: string | undefined;
@@ -18,14 +18,14 @@ export type CensusQuestion = {
 };
 
 /** Without `layers`, it asks for all readers. */
-export type PeerQuestion = Omit<CensusQuestion, 'layers'> & Partial<Pick<CensusQuestion, 'layers'>>;
+export type PeerQuestion = Omit<ReaderListQuestion, 'layers'> & Partial<Pick<ReaderListQuestion, 'layers'>>;
 
 /** A message between servers has several questions, and at most 64 KiB. */
 const NAMED_CHARS_MAX = 2000;
 const LAYER_CHARS = 30;
 
 /** A question about many layers names none, and the server that asks drops the readers that it did not want. */
-export function toPeerQuestion({ layers, ...question }: CensusQuestion): PeerQuestion {
+export function toPeerQuestion({ layers, ...question }: ReaderListQuestion): PeerQuestion {
   const chars = layers.reduce((sum, layer) => sum + toLayerKey(layer).length + LAYER_CHARS, 0);
   return chars > NAMED_CHARS_MAX ? question : { ...question, layers: layers.map(toLayerId) };
 }
@@ -41,7 +41,7 @@ export type ReaderRow = ReaderFacts & {
   readonly isResting?: true;
 };
 
-export type ReaderCensus = Omit<Census, 'readers'> & { readonly readers: readonly ReaderRow[] };
+export type ReaderRowList = Omit<ReaderList, 'readers'> & { readonly readers: readonly ReaderRow[] };
 
 /** What tells readers apart that otherwise stand alike. An unknown address or login is empty. */
 export type ReaderIdentity = readonly [
@@ -63,11 +63,11 @@ export type ReaderReport = {
 export function listRows({ groups }: ReaderReport, layers: readonly LayerId[]): ReaderRow[] {
   const wanted = new Set(layers.map(toLayerKey));
   const rows: ReaderRow[] = [];
-  for (const [standing, identities] of groups) {
-    if (!listLayers(standing).some((layer) => wanted.has(toLayerKey(layer)))) continue;
+  for (const [summary, identities] of groups) {
+    if (!listLayers(summary).some((layer) => wanted.has(toLayerKey(layer)))) continue;
 
     for (const [id, instances, address, login] of identities)
-      rows.push({ id, instances, ...(address && { address }), ...(login && { login }), ...standing });
+      rows.push({ id, instances, ...(address && { address }), ...(login && { login }), ...summary });
   }
   return rows;
 }

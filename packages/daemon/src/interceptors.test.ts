@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { EtcdApi } from '../../kv/src/index.ts';
-import { stackLayers } from './layers.ts';
+import { chainInterceptors } from './interceptors.ts';
 
 const REQUEST = { key: new Uint8Array(1) };
 
@@ -17,11 +17,11 @@ function stack() {
       },
     }),
   });
-  const layers = [noting('outer'), { name: 'absent', wrap: () => undefined }, noting('inner')];
-  return { passed, store, enterAt: stackLayers(store as unknown as EtcdApi, layers) };
+  const interceptors = [noting('outer'), { name: 'absent', wrap: () => undefined }, noting('inner')];
+  return { passed, store, enterAt: chainInterceptors(store as unknown as EtcdApi, interceptors) };
 }
 
-test('a call passes the layers in the order of the list, from the one at which it enters', () => {
+test('a call passes the interceptors in the order of the list, from the one at which it enters', () => {
   const { passed, enterAt } = stack();
 
   enterAt.outer?.range(REQUEST);
@@ -31,7 +31,7 @@ test('a call passes the layers in the order of the list, from the one at which i
   assert.deepEqual(passed, ['inner', 'store']);
 });
 
-test("what no layer replaces is the store's own, and stays current", () => {
+test("what no interceptor replaces is the store's own, and stays current", () => {
   const { store, enterAt } = stack();
   assert.equal(enterAt.outer?.put, store.put);
 

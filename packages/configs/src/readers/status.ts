@@ -2,16 +2,16 @@
 import type { ConfigReader, ReaderCounts } from '@muster/contract';
 import type { Summary } from '../progress/progress.ts';
 import type { LayerId } from '../store/layer-id.ts';
-import type { AnswerState, Census, ReaderFacts } from './facts.ts';
+import type { AnswerState, ReaderFacts, ReaderList } from './facts.ts';
 
-type Standing = ConfigReader['state'];
+type ReaderStatus = ConfigReader['state'];
 
 const ATTENTION_MAX = 20;
-/** The standings that need attention, the most urgent first. */
-const TROUBLES: readonly Standing[] = ['refused', 'ahead', 'silent', 'behind'];
+/** The statuses that need attention, the most urgent first. */
+const TROUBLES: readonly ReaderStatus[] = ['refused', 'ahead', 'silent', 'behind'];
 const RECONNECTING = 'readers that may still be reconnecting';
 
-const STANDING_BY_ANSWER: Record<AnswerState | 'ahead', Standing> = {
+const STATUS_BY_ANSWER: Record<AnswerState | 'ahead', ReaderStatus> = {
   pending: 'behind',
   checking: 'checking',
   accepted: 'accepted',
@@ -33,9 +33,9 @@ export function findAnswer({ proposed, current }: ReaderFacts): AnswerState | 'a
   return proposed === undefined || proposed === 'same' || proposed === 'busy' ? current : proposed;
 }
 
-function findStanding(reader: ReaderFacts): Standing {
-  const standing = STANDING_BY_ANSWER[findAnswer(reader)];
-  return reader.presence === 'lost' && standing !== 'refused' ? 'silent' : standing;
+function findStatus(reader: ReaderFacts): ReaderStatus {
+  const status = STATUS_BY_ANSWER[findAnswer(reader)];
+  return reader.presence === 'lost' && status !== 'refused' ? 'silent' : status;
 }
 
 /** Counts the readers that have not left. */
@@ -44,9 +44,9 @@ export function countReaders(readers: readonly ReaderFacts[]): ReaderCounts {
   for (const reader of readers) {
     if (hasLeft(reader)) continue;
 
-    const standing = findStanding(reader);
+    const status = findStatus(reader);
     counts.total++;
-    if (standing !== 'checking' && standing !== 'taking') counts[standing]++;
+    if (status !== 'checking' && status !== 'taking') counts[status]++;
   }
   return counts;
 }
@@ -55,7 +55,7 @@ export function countReaders(readers: readonly ReaderFacts[]): ReaderCounts {
 export function describeReader(reader: ReaderFacts, layers: readonly LayerId[]): ConfigReader {
   const { id, ns, lane, address, trial, reason } = reader;
   const [instance] = reader.instances;
-  const state = findStanding(reader);
+  const state = findStatus(reader);
   const used = reader.layers.find((own) => layers.some((layer) => isSameLayer(layer, own)));
 
   return {
@@ -73,12 +73,10 @@ export function describeReader(reader: ReaderFacts, layers: readonly LayerId[]):
 }
 
 /** Sums up how the readers of a change stand while it goes on. */
-export function summarize(census: Census, layers: readonly LayerId[]): Summary {
-  const readers = census.readers.filter((reader) => !hasLeft(reader) && reader.proposed !== 'same');
-  const troubled = TROUBLES.flatMap((trouble) =>
-    readers.filter((reader) => findStanding(reader) === trouble),
-  );
-  const unknown = [...census.unknown, ...(census.isReconnecting ? [RECONNECTING] : [])];
+export function summarize(readerList: ReaderList, layers: readonly LayerId[]): Summary {
+  const readers = readerList.readers.filter((reader) => !hasLeft(reader) && reader.proposed !== 'same');
+  const troubled = TROUBLES.flatMap((trouble) => readers.filter((reader) => findStatus(reader) === trouble));
+  const unknown = [...readerList.unknown, ...(readerList.isReconnecting ? [RECONNECTING] : [])];
 
   return {
     readers: countReaders(readers),
@@ -88,8 +86,8 @@ export function summarize(census: Census, layers: readonly LayerId[]): Summary {
 }
 
 /** Sums up how the readers stand when nobody waits for them any longer. Each has the value then, or needs attention. */
-export function summarizeFinally(census: Census, layers: readonly LayerId[]): Summary {
-  return summarize({ ...census, readers: census.readers.map(toFinal) }, layers);
+export function summarizeFinally(readerList: ReaderList, layers: readonly LayerId[]): Summary {
+  return summarize({ ...readerList, readers: readerList.readers.map(toFinal) }, layers);
 }
 
 function toFinal(reader: ReaderFacts): ReaderFacts {

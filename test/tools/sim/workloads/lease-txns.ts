@@ -1,6 +1,6 @@
 import { utf8, utf8Text } from '@muster/base';
 import { ifAbsent, ifLease } from '@muster/contract';
-import type { ActRequest, EtcdApi } from '@muster/kv';
+import type { EtcdApi, LeaseTxnRequest } from '@muster/kv';
 import type { LocalApi } from '@muster/member';
 import { SimClient } from '../client.ts';
 import type { SimCluster } from '../cluster.ts';
@@ -17,8 +17,8 @@ const LEAVING = 'leaving';
 /** The limit under one leader: the TTL on a slow clock, plus a new leader's extension, plus commit time. */
 const ENDS_WITHIN_MS = 12_000;
 
-/** Clients that compete for a few keys as instances do: an act takes a key under a new lease, and another gives up both. */
-export class Acts implements Workload {
+/** Clients that compete for a few keys as instances do: a lease transaction takes a key under a new lease, and another gives up both. */
+export class LeaseTxns implements Workload {
   readonly #cluster: SimCluster;
   readonly #calm: Calm;
   /** All leases that were asked for. */
@@ -75,14 +75,15 @@ export class Acts implements Workload {
     const key = utf8(`${PREFIX}${client.prng.int(1, KEYS)}`);
     const lease = leaseId(client);
     const sentAt = client.nowMs;
-    const act: ActRequest = {
+    const leaseTxn: LeaseTxnRequest = {
       compare: [ifAbsent(key)],
       grant: { id: lease, ttlSeconds: 2 },
       writes: [{ type: 'put', put: { key, lease } }],
     };
     this.#leases.push(lease);
-    this.#act(client, act, ({ succeeded, ttlSeconds }) => {
-      if (!succeeded) return this.#expectGone(client, lease, 'was granted by an act that failed');
+    this.#leaseTxn(client, leaseTxn, ({ succeeded, ttlSeconds }) => {
+      if (!succeeded)
+        return this.#expectGone(client, lease, 'was granted by a lease transaction that failed');
 
       this.#terms.set(lease, termOf(client, ttlSeconds, sentAt));
       if (client.prng.chance(0.1)) this.#next(client);
@@ -91,13 +92,13 @@ export class Acts implements Workload {
   }
 
   #giveUp(client: SimClient, key: Uint8Array, lease: bigint): void {
-    const act: ActRequest = {
+    const leaseTxn: LeaseTxnRequest = {
       compare: [ifLease(key, lease)],
       writes: [{ type: 'put', put: { key, value: utf8(LEAVING), ignoreLease: true } }],
       thenDelete: key,
       release: lease,
     };
-    this.#act(client, act, () => this.#expectGone(client, lease, 'has outlived its key'));
+    this.#leaseTxn(client, leaseTxn, () => this.#expectGone(client, lease, 'has outlived its key'));
   }
 
   #expectGone(client: SimClient, id: bigint, otherwise: string): void {
@@ -109,12 +110,12 @@ export class Acts implements Workload {
   }
 
   /** Without an answer, the client goes on with its next key. */
-  #act(
+  #leaseTxn(
     client: SimClient,
-    act: ActRequest,
-    done: (result: Awaited<ReturnType<LocalApi['act']>>) => void,
+    leaseTxn: LeaseTxnRequest,
+    done: (result: Awaited<ReturnType<LocalApi['leaseTxn']>>) => void,
   ): void {
-    const perform = (api: EtcdApi) => (api as LocalApi).act(act);
+    const perform = (api: EtcdApi) => (api as LocalApi).leaseTxn(leaseTxn);
     client.call(client.pickNode(), CALL_MS, perform, (outcome) => {
       if (outcome.type !== 'ok') return this.#next(client);
       this.#acts++;

@@ -14,8 +14,8 @@ async function setup(t: TestContext, isInSteps = false) {
   const cluster = new SimCluster(3, 1);
   await cluster.wait(put(cluster.members[0] as SimMember, 'first', ''));
   await cluster.run(500);
-  // Behind a stand-alone gateway, the store has no acts.
-  if (isInSteps) for (const { api } of cluster.members) Reflect.deleteProperty(api as LocalApi, 'act');
+  // Behind a stand-alone gateway, the store has no lease transactions.
+  if (isInSteps) for (const { api } of cluster.members) Reflect.deleteProperty(api as LocalApi, 'leaseTxn');
   const start = (m: SimMember) => {
     const server = startRecording(m, new Prng(1), { isMember: true, eventLimit: 0 });
     t.after(() => server.registry.close());
@@ -24,7 +24,7 @@ async function setup(t: TestContext, isInSteps = false) {
   return { cluster, leader: cluster.leader as SimMember, start };
 }
 
-/** Takes an instance through its life, and returns what each act has cost and what the store's watchers and the log have seen. */
+/** Takes an instance through its life, and returns what each write has cost and what the store's watchers and the log have seen. */
 async function live(t: TestContext, isInSteps: boolean) {
   const { cluster, leader, start } = await setup(t, isInSteps);
   const { registry, lines } = start(leader);
@@ -56,7 +56,7 @@ async function live(t: TestContext, isInSteps: boolean) {
   return { costs, seen, lines };
 }
 
-test('each act takes one log entry, and looks to watchers and the audit as it does with the calls of etcd', async (t) => {
+test('each write takes one log entry, and looks to watchers and the audit as it does with the calls of etcd', async (t) => {
   const atOnce = await live(t, false);
   const inSteps = await live(t, true);
   // Only the takeover needs a linearizable read.
@@ -113,10 +113,10 @@ test('a deregistration that loses every race against updates still drains the in
   let weight = 0;
   const update = () => owner.register(A, { url: 'http://10.0.0.1', ttl: '1m', weight: ++weight }, {});
   const api = leader.api as LocalApi;
-  const { act } = api;
-  t.mock.method(api, 'act', async (...args: Parameters<typeof act>) => {
+  const { leaseTxn } = api;
+  t.mock.method(api, 'leaseTxn', async (...args: Parameters<typeof leaseTxn>) => {
     await update();
-    return act(...args);
+    return leaseTxn(...args);
   });
   const { registry, lines } = start(leader);
   await cluster.wait(update());

@@ -1,17 +1,17 @@
-/** Acts, which do several things in one log entry. */
+/** Lease transactions, which do several things in one log entry. */
 import type { Planted } from './planted.ts';
 
 const APPLIER = 'packages/kv/src/state-machine/applier.ts';
 const ATOMICITY = 'Haerder, Reuter, "Principles of Transaction-Oriented Database Recovery" (1983): atomicity';
 
-export const ACTS: readonly Planted[] = [
+export const LEASE_TXNS: readonly Planted[] = [
   {
     id: 'act-compares-only-its-first-key',
-    what: 'An act writes although its second compare fails.',
+    what: 'A lease transaction writes although its second compare fails.',
     source: ATOMICITY,
     edits: [
       {
-        file: 'packages/kv/src/txn/act.ts',
+        file: 'packages/kv/src/txn/lease-txn.ts',
         find: 'compare.every((each, at) => holdsFor(',
         replace: 'compare.every((each, at) => at > 0 || holdsFor(',
       },
@@ -20,7 +20,7 @@ export const ACTS: readonly Planted[] = [
   },
   {
     id: 'failed-act-grants-its-lease',
-    what: 'An act whose compare fails leaves its lease behind.',
+    what: 'A lease transaction whose compare fails leaves its lease behind.',
     source: ATOMICITY,
     edits: [
       {
@@ -33,7 +33,7 @@ export const ACTS: readonly Planted[] = [
   },
   {
     id: 'lease-of-an-act-never-expires',
-    what: 'The leader starts no deadline for a lease that an act has granted.',
+    what: 'The leader starts no deadline for a lease that a lease transaction has granted.',
     source: 'Gray, Cheriton, "Leases" (SOSP 1989): a lease has a term',
     edits: [
       {
@@ -46,7 +46,7 @@ export const ACTS: readonly Planted[] = [
   },
   {
     id: 'first-revision-of-an-act-unpublished',
-    what: 'Watchers get the deletion of an act, but not the write before it.',
+    what: 'Watchers get the deletion of a lease transaction, but not the write before it.',
     source: "etcd's API guarantees: a watch drops no events",
     edits: [
       {

@@ -4,7 +4,7 @@ import { utf8 } from '@muster/base';
 import type { LocalApi, Member } from '../src/index.ts';
 import { put, SimCluster, type SimMember } from './sim-cluster.ts';
 
-test('an act is one entry also while a member is down, which applies it when it returns', async () => {
+test('a lease transaction is one entry also while a member is down, which applies it when it returns', async () => {
   const cluster = new SimCluster(3, 5);
   await cluster.wait(put(cluster.members[0] as SimMember, 'first', ''));
   await cluster.run(500);
@@ -14,8 +14,11 @@ test('an act is one entry also while a member is down, which applies it when it 
 
   const key = utf8('missed');
   const before = (leader.member as Member).applied;
-  const act = (leader.api as LocalApi).act({ compare: [], writes: [{ type: 'put', put: { key } }] });
-  assert.equal((await cluster.wait(act)).succeeded, true);
+  const leaseTxn = (leader.api as LocalApi).leaseTxn({
+    compare: [],
+    writes: [{ type: 'put', put: { key } }],
+  });
+  assert.equal((await cluster.wait(leaseTxn)).succeeded, true);
   assert.equal((leader.member as Member).applied, before + 1);
 
   cluster.start(follower);

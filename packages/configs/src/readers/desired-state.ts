@@ -18,7 +18,7 @@ export type ProposedValue = TaggedValue & {
 export type SelectionView = {
   readonly revision: number;
   readonly promoted: TaggedValue;
-  /** One for each open change of the selection's layers, in the order of their turns. */
+  /** One for each open change of the selection's layers, in the order in which readers deal with them. */
   readonly proposals: readonly ProposedValue[];
   /** The ids of those changes whose trials nobody watches at present. No reader is to use their values. */
   readonly lapsed: readonly string[];
@@ -42,7 +42,7 @@ export type ReaderState = {
   readonly offer?: (ReaderResponse & { readonly offer: string }) | undefined;
 };
 
-export type Duty =
+export type DesiredState =
   | { readonly step: 'take'; readonly target: TaggedValue }
   | { readonly step: 'offer'; readonly target: ProposedValue }
   | { readonly step: 'keep'; readonly target: TaggedValue };
@@ -50,18 +50,22 @@ export type Duty =
 export const isRejection = (answer: ReaderFacts['proposed']) => answer === 'refused' || answer === 'failed';
 
 /** `readerId` is absent for a client that takes no part in changes. */
-export function decideDuty(view: SelectionView, state: ReaderState, readerId: string | undefined): Duty {
+export function decideDesiredState(
+  view: SelectionView,
+  state: ReaderState,
+  readerId: string | undefined,
+): DesiredState {
   const { promoted } = view;
   const isKeeping = isAhead(state.used, promoted.value);
-  const turn = readerId === undefined ? undefined : findTurn(view, state);
+  const first = readerId === undefined ? undefined : findFirstProposal(view, state);
 
-  const isWatched = turn !== undefined && !view.lapsed.includes(turn.change.id);
-  if (isWatched && isOnTrial(turn.change.progress, readerId as string) && hasAccepted(state, turn))
-    return { step: 'take', target: turn };
+  const isWatched = first !== undefined && !view.lapsed.includes(first.change.id);
+  if (isWatched && isOnTrial(first.change.progress, readerId as string) && hasAccepted(state, first))
+    return { step: 'take', target: first };
 
   // A reader that has refused the promoted value gets offers too, because one of them may repair it.
   const isSettled = isKeeping || findTakeResponse(state, promoted).answer !== 'pending';
-  if (turn && isSettled) return { step: 'offer', target: turn };
+  if (first && isSettled) return { step: 'offer', target: first };
 
   return { step: isKeeping ? 'keep' : 'take', target: promoted };
 }
@@ -73,8 +77,8 @@ export function assessReader(
   readerId: string,
   changeId: string | undefined,
 ): Pick<ReaderFacts, 'current' | 'trial' | 'proposed' | 'reason'> & Pick<ReaderResponse, 'fields'> {
-  const duty = decideDuty(view, state, readerId);
-  const inUse = duty.step === 'take' ? duty.target : view.promoted;
+  const desired = decideDesiredState(view, state, readerId);
+  const inUse = desired.step === 'take' ? desired.target : view.promoted;
   const isKeeping = !inUse.tag.isTrial && isAhead(state.used, inUse.value);
   const current = findTakeResponse(state, inUse);
 
@@ -99,13 +103,13 @@ function assessProposal(
   const { mistake } = proposal.value;
   if (mistake !== undefined) return { answer: 'refused', reason: mistake, fields: [] };
   if (!isAlteredBy(proposal, view, state)) return { answer: 'same' };
-  if (findTurn(view, state) !== proposal) return { answer: 'busy' };
+  if (findFirstProposal(view, state) !== proposal) return { answer: 'busy' };
 
   const taken = findTakeResponse(state, proposal);
   return taken.answer === 'pending' ? findOfferResponse(state, proposal) : taken;
 }
 
-const findTurn = (view: SelectionView, state: ReaderState) =>
+const findFirstProposal = (view: SelectionView, state: ReaderState) =>
   view.proposals.find(
     (proposal) => proposal.value.mistake === undefined && isAlteredBy(proposal, view, state),
   );
