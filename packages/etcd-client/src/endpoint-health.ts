@@ -31,7 +31,7 @@ const SENDING = { timeoutMs: CLIENT_LIMITS.checkTimeoutMs };
 /**
  * Decides which of several endpoints get calls, with requests of its own, so that no caller's write has to find out.
  * Each new connection is asked which store it serves, and only the endpoints of one store are used. An endpoint that
- * has failed a call is healthy again when it answers a read. docs/reference/gateway.md has the rules.
+ * has failed a call is healthy again when it answers a read.
  */
 export class EndpointHealthChecker {
   readonly #clock: Clock;

@@ -61,11 +61,6 @@ function followReadme(install: (project: string) => Promise<void>): void {
     });
     return child;
   };
-  const startGreeter = async () => {
-    const child = start('node greeter.js');
-    await says(child, /greeter runs as process/);
-    return child;
-  };
 
   before(async () => {
     plan = await planStart();
@@ -80,41 +75,26 @@ function followReadme(install: (project: string) => Promise<void>): void {
   });
   after(() => Promise.all(children.map((child, i) => child.stop(i === 0 ? 'SIGINT' : 'SIGKILL'))));
 
-  it('restarts a service and fails no call', async () => {
-    const old = await startGreeter();
-    const caller = start('node caller.js');
-    await says(caller, new RegExp(`answered by process ${old.process.pid}\n`));
-    greeter = await startGreeter();
-    await says(caller, / and process /);
-    await old.stop('SIGINT');
-    const seen = caller.output.length;
-    const alone = new RegExp(`answered by process ${greeter.process.pid}\n`);
-    await caller.ready(async () => assert.match(caller.output.slice(seen), alone), 60_000);
-    await caller.stop('SIGINT');
-    const shown = find(/^```text\n([^`]+)/m);
-    for (const line of `${shown}${caller.output}`.trimEnd().split('\n'))
-      assert.match(line, /^\d+ calls, 0 failed, answered by( process \d+( and process \d+)?| )$/);
-  });
+  it('prints what its commands show', async () => {
+    await run(find(/`(npm install zod)`/));
+    greeter = start(find(/`(node greeter\.js)`/));
+    await says(greeter, /the greeter is registered/);
 
-  it('prints what its commands show', async (t) => {
     const blocks = README.match(/(?<=^```console\n)[\s\S]*?(?=^```)/gm) ?? [];
     const steps = blocks.join('').split(/^\$ /m).slice(1);
-    assert.ok(steps.length >= 6, `${steps.length} steps`);
+    assert.ok(steps.length >= 7, `${steps.length} steps`);
     for (const step of steps) {
-      const [command = '', ...expected] = step
-        .trimEnd()
-        .replace('4712', `${greeter.process.pid}`)
-        .split('\n');
-      if (command.includes('"many"')) {
-        await run(find(/`(npm install zod)`/));
-        await says(start(find(/`(node pager\.js)`/)), /pages have 20 lines/);
-      }
-      if (command.includes('musterd restart'))
-        await says(startMusterd(t, find(/`(npx musterd up)`/)), /All services are up/);
+      const [command = '', ...expected] = step.trimEnd().split('\n');
       const output = await run(command);
       assert.match(output, toPattern(expected), `${command} printed:\n${output}`);
     }
-    await says(start(find(/^(curl -sN .*)$/m)), /"service":"greeter"/);
+  });
+
+  it('watches the keys, and then a change', async () => {
+    const watch = start(find(/^(curl -sN .*)$/m));
+    await says(watch, /"key":"stock\/apples","value":"2"/);
+    await run(find(/^\$ (curl .* -X PUT .*)$/m));
+    await says(watch, /"key":"stock\/apples","value":"3"/);
   });
 
   it('shows the instances in a page, as they come and go', async (t) => {
@@ -126,7 +106,7 @@ function followReadme(install: (project: string) => Promise<void>): void {
     t.after(() => browser.close());
     const page = await browser.newPage();
     await page.goto(withOwnPorts(find(/^Open (http:\S+\/)\./m)));
-    await page.locator('pre', { hasText: /greeter at \S+\n[\s\S]*page at / }).waitFor();
+    await page.locator('pre', { hasText: /^(?=.*greeter at )(?=.*page at )/s }).waitFor();
     await greeter.stop('SIGINT');
     await page.locator('pre', { hasNotText: 'greeter' }).waitFor();
   });

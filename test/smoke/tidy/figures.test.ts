@@ -28,10 +28,10 @@ test('the README says whether Muster is ahead or behind, and calls a difference 
     ['100 ms', '119 ms', 'level'],
     ['100 ms', '121 ms', 'ahead'],
   ]) {
-    const changed = page.replace(/^\| Registrations .*/m, `| Registrations | ${own} | ${peer} | |`);
+    const changed = page.replace(/^(\| gRPC put, one member, durable) .*/m, `$1 | ${own} | ${peer} | |`);
     assert.equal(
-      /^\| Registrations .*/m.exec(copyFigures(changed, readme))?.[0],
-      `| Registrations | ${own} | etcd: ${peer} | ${verdict} |`,
+      /^\| Durable puts .*/m.exec(copyFigures(changed, readme))?.[0],
+      `| Durable puts over gRPC | ${own} | etcd: ${peer} | ${verdict} |`,
     );
   }
 });

@@ -12,7 +12,7 @@ import { portsInARow } from '../../support/ports.ts';
 import { findEnvoy } from '../../support/python.ts';
 import { connect, OPERATIONS } from '../../tools/bench/cost/operations.ts';
 import { grpcLoad } from '../../tools/bench/h2load.ts';
-import { PAGE } from '../../tools/bench/page.ts';
+import { findSection, PAGE, PAGE } from '../../tools/bench/page.ts';
 import { HEADLINES } from '../../tools/bench/readme.ts';
 import { meets, table } from '../../tools/bench/report.ts';
 import { QUICK, ROWS, STAGES } from '../../tools/bench/scenarios.ts';
@@ -83,8 +83,14 @@ test('a target is met, missed or not comparable', () => {
 
 test("the stages give the README's rows that stand beside etcd", () => {
   const titles = ROWS.map(({ title }) => title);
-  const absent = HEADLINES.filter((title) => !title.includes('proxy') && !titles.includes(title));
-  assert.deepEqual(absent, []);
+  const page = readFileSync(PAGE, 'utf8');
+  const staged = findSection(page, 'The registry') + findSection(page, 'The store');
+  const repeated = Object.values(HEADLINES).filter((title) => staged.includes(`| ${title} |`));
+  assert.notDeepEqual(repeated, []);
+  assert.deepEqual(
+    repeated.filter((title) => !titles.includes(title)),
+    [],
+  );
 });
 
 test('a write that etcd refuses does not count towards the cost', { skip: !etcd }, async (t) => {

@@ -30,7 +30,7 @@ import {
 const only = process.env.GUIDE_PAGE ?? (IS_STRESS ? undefined : 'backups');
 
 /** `test/stress/docs/drills` runs these pages. */
-const DRILLS = ['deploying.md', 'lost-majority.md', 'new-authority.md', 'secrets-key.md'];
+const DRILLS = ['deploying.md', 'lost-majority.md', 'new-authority.md', 'secrets-key.md', 'upgrading.md'];
 
 /** A line counts as one command only if it has no list, pipe, loop or substitution. */
 function listCommands(isCounted: (step: Step) => boolean): string[] {

@@ -6,20 +6,19 @@ import { findSection, findTables, formatTable, PAGE, parseTable, type Table } fr
 export const README: URL = new URL('../../../README.md', import.meta.url);
 export const CHART: URL = new URL('../../../docs/images/busy-service.svg', import.meta.url);
 
-/** The titles of the page's rows that the README repeats. */
-export const HEADLINES: readonly string[] = [
-  'Lookups of a service with 100 instances',
-  'Registrations',
-  'Time until a change has reached 5,000 WebSockets, p99',
-  "Time without writes after the leader's death",
-  'Latency of a write at three members, at 100 a second, p99',
-  'Latency of a write at three members, at 1,000 a second, p99',
-  'Latency of a write at three members, at 2,500 a second, p99',
-  'CPU of the members while 2,000 clients start',
-  'CPU of the proxy for a request of HTTP/1.1',
-  'CPU of the proxy for a unary gRPC call',
-  'Peak memory of the proxy, 32 unary gRPC calls at a time',
-];
+/** The README's rows, each with the title of the page's row that it repeats. They have the peer's best way, and the rows in which Muster does worst. */
+export const HEADLINES: Readonly<Record<string, string>> = {
+  'Durable puts over gRPC': 'gRPC put, one member, durable',
+  'Linearizable reads over gRPC': 'gRPC linearizable range, one member',
+  'Time until a change has reached 5,000 watchers, p99': "- with etcd's subscribers on gRPC",
+  "Time without writes after the leader's death": "Time without writes after the leader's death",
+  'CPU for a registration': 'CPU of all members for a registration',
+  'CPU for a heartbeat': '- for a heartbeat',
+  'CPU for an update of an instance': '- for an update of an instance',
+  'Memory of an empty member': 'Memory of an empty member, without pages of files',
+  'CPU of the proxy for a request of HTTP/1.1': 'CPU of the proxy for a request of HTTP/1.1',
+  'CPU of the proxy for a message of 256 KiB': 'CPU of the proxy for a message of 256 KiB in a gRPC stream',
+};
 const HEAD = ['what', 'Muster', 'peer', 'Muster is'];
 /** A smaller difference is noise. */
 const NOISE = 1.2;
@@ -35,11 +34,13 @@ function judge(own: string, peer: string): string {
   return lead >= NOISE ? 'ahead' : lead <= 1 / NOISE ? '**behind**' : 'level';
 }
 
-/** The third column of such a row's table is the peer's. */
-function copyRow(tables: readonly Table[], title: string): string[] {
+/** The third column of such a row's table is the peer's. A row without a figure of Muster has that of the row above it. */
+function copyRow(tables: readonly Table[], label: string, title: string): string[] {
   for (const [head = [], ...rows] of tables) {
-    const [, own, peer] = rows.find(([what]) => what === title) ?? [];
-    if (own && peer) return [title, own, `${head[2]}: ${peer}`, judge(own, peer)];
+    const at = rows.findIndex(([what]) => what === title);
+    const own = rows[at]?.[1] || rows[at - 1]?.[1];
+    const peer = rows[at]?.[2];
+    if (own && peer) return [label, own, `${head[2]}: ${peer}`, judge(own, peer)];
   }
   throw new Error(`docs/benchmarks.md lacks the figures of the row ${title}`);
 }
@@ -50,7 +51,7 @@ export function copyFigures(page: string, readme: string): string {
   if (!old) throw new Error('the README has no table of speeds');
 
   const tables = findTables(page).map(parseTable);
-  const rows = HEADLINES.map((title) => copyRow(tables, title));
+  const rows = Object.entries(HEADLINES).map(([label, title]) => copyRow(tables, label, title));
   return readme.replace(old, () => formatTable([HEAD, ...rows]));
 }
 

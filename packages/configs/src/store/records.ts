@@ -1,4 +1,4 @@
-/** What is stored under `/muster-configs/`. docs/reference/configuration.md describes the format. */
+/** What is stored under `/muster-configs/`. The package's README describes the format. */
 import { isObject, orElse, toSpan, utf8, utf8Text } from '@muster/base';
 import {
   CONFIG_RECORDS_PREFIX,

@@ -20,9 +20,9 @@ const home = setUpStage(NAMES.flatMap((name) => ['--upstream', name]));
 /** This cluster reaches the servers with the proxy of `home` as its edge. */
 const abroad = setUpStage();
 
-/** Returns the differences in the reference's table, such as `request via: added`. */
+/** Returns the differences in the table of the proxy's README, such as `request via: added`. */
 function readAllowed(): Set<string> {
-  const page = readFileSync(new URL('../../../../docs/reference/proxy.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../../../packages/proxy/README.md', import.meta.url), 'utf8');
   const section = page.split('\n## ').find((text) => text.startsWith('Differences')) ?? '';
   return new Set(
     [...section.matchAll(/^\| `(.+?)` \| (\w+) \|/gm)].flatMap(([, aspects = '', change]) =>

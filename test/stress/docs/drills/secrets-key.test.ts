@@ -72,7 +72,8 @@ async function checkReaders(): Promise<Report> {
 
 /** Runs a section's commands. Those that name the first host run for each of `addresses`. */
 async function followOn(section: string, addresses = ADDRESSES, afterEach = async () => {}): Promise<void> {
-  const steps = readSteps('secrets-key.md').filter((step) => step.section === section);
+  const pages = ['secrets-key.md', 'upgrading.md'];
+  const steps = pages.flatMap(readSteps).filter((step) => step.section === section);
   const isPerHost = ({ command }: { command: string }) => command.includes('10.0.0.11');
   assert.ok(steps.length > 0, section);
 

@@ -1,6 +1,6 @@
 /**
  * Every reason for which the simulator lets a call fail or go astray. Each is one function with a name, which
- * `docs/reference/guarantees.md` explains, and each use is counted. An excuse looks only at what the simulator has done and what the
+ * `docs/internals/testing.md` explains, and each use is counted. An excuse looks only at what the simulator has done and what the
  * registry has told the caller, and never at the caller's own state.
  */
 import { type Delivery, type SimCall, TIMEOUT_MS } from './call.ts';

@@ -8,21 +8,21 @@ import { INVARIANTS } from './invariants.ts';
 import { LIMITS } from './limits.ts';
 
 const read = (path: string) => readFileSync(new URL(path, import.meta.url), 'utf8');
-const PAGE = read('../../../../docs/reference/guarantees.md');
-const SECTION = PAGE.slice(PAGE.indexOf('## Calls by name'), PAGE.indexOf('## The store'));
+const PAGE = read('../../../../docs/internals/testing.md');
+const SECTION = PAGE.slice(PAGE.indexOf('### Excuses for calls'), PAGE.indexOf('### Excuses for changes'));
 const inSeconds = (ms: number) => `${ms / 1000} s`;
 
 test('every invariant has a planted bug', () => {
   assert.deepEqual(new Set(CALL_BUGS.map(({ invariant }) => invariant)), new Set(Object.keys(INVARIANTS)));
 });
 
-test('the guarantees explain every excuse, and no other', () => {
+test('the page on testing explains every excuse, and no other', () => {
   const tables = Object.entries(excuses).filter(([name]) => name.endsWith('_EXCUSES'));
   const names = tables.flatMap(([, table]) => Object.keys(table));
-  assert.deepEqual(new Set(SECTION.match(/(?<=^\| `)[a-z-]+/gm)), new Set(names));
+  assert.deepEqual(new Set(SECTION.match(/(?<=^\| [^|]*`)[a-z-]+/gm)), new Set(names));
 });
 
-test("the guarantees have the simulator's numbers", () => {
+test("the page on testing has the simulator's numbers", () => {
   const { probe, badCalls, search, budget, weights, latency, overhead } = LIMITS;
   const phrases: Record<keyof typeof LIMITS, string> = {
     newsMs: `learns of an instance within ${inSeconds(LIMITS.newsMs)} `,

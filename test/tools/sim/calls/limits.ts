@@ -1,5 +1,5 @@
 /**
- * The numbers of `docs/reference/guarantees.md`, which `guarantees.test.ts` finds on that page. The checks take none from the product, so
+ * The numbers of `docs/internals/testing.md`, which `guarantees.test.ts` finds on that page. The checks take none from the product, so
  * a longer wait there breaks an invariant instead of widening its own excuse.
  */
 export const LIMITS = {

@@ -8,11 +8,9 @@ import { runConfigsSeed } from './run.ts';
 import { PROMISES } from './world.ts';
 
 const SEEDS = IS_STRESS ? 10_000 : 40;
-const PAGE = readFileSync(new URL('../../../../docs/reference/guarantees.md', import.meta.url), 'utf8');
-const SECTION = PAGE.slice(
-  PAGE.indexOf('## Changes of configurations'),
-  PAGE.indexOf('## How they are tested'),
-);
+const read = (page: string) => readFileSync(new URL(`../../../../docs/${page}`, import.meta.url), 'utf8');
+const GUARANTEES = read('reference/guarantees.md');
+const [SECTION = ''] = /^### Excuses for changes.*?^#/ms.exec(read('internals/testing.md')) ?? [];
 
 test(`changes of configurations keep their promises in ${SEEDS} simulated clusters`, async () => {
   for (let seed = SEED; seed < SEED + SEEDS; seed++) {
@@ -28,15 +26,15 @@ test('a seed gives the same run each time', async () => {
 
 test('every promise has a planted bug, and stands in the guarantees', () => {
   assert.deepEqual(new Set(CONFIG_BUGS.map(({ invariant }) => invariant)), new Set(Object.keys(PROMISES)));
-  for (const promise of Object.values(PROMISES)) assert.ok(SECTION.includes(promise), promise);
+  for (const promise of Object.values(PROMISES)) assert.ok(GUARANTEES.includes(promise), promise);
 });
 
-test('the guarantees explain every excuse, and no other', () => {
+test('the page on testing explains every excuse, and no other', () => {
   const tables = Object.entries(excuses).filter(([name]) => name.endsWith('_EXCUSES'));
   const names = tables.flatMap(([, table]) => Object.keys(table));
-  assert.deepEqual(new Set(SECTION.match(/(?<=^\| `)[a-z-]+/gm)), new Set(names));
+  assert.deepEqual(new Set(SECTION.match(/(?<=^\| [^|]*`)[a-z-]+/gm)), new Set(names));
 });
 
-test("the guarantees have the simulator's numbers", () => {
+test("the page on testing has the simulator's numbers", () => {
   for (const ms of Object.values(excuses.LIMITS)) assert.ok(SECTION.includes(` ${ms / 1000} s`), `${ms} ms`);
 });

@@ -1,6 +1,6 @@
 /**
  * Every reason for which the simulator lets a promise go unkept. Each is one function with a name, which
- * `docs/reference/guarantees.md` explains, and each use is counted. An excuse looks only at what the simulator has done and at the
+ * `docs/internals/testing.md` explains, and each use is counted. An excuse looks only at what the simulator has done and at the
  * store, and never at a server's memory.
  */
 import type { Excuses } from '../calls/excuses.ts';
