@@ -10,6 +10,7 @@ import {
   scanArguments,
   toVariableName,
 } from '@muster/daemon/command-line';
+import { CLIENT_FLAGS, findExposedUrl } from '@muster/daemon/flags';
 import {
   BadValue,
   parseBoolean,
@@ -20,9 +21,8 @@ import {
   parsePositive,
   parsePositiveDuration,
   parseText,
-} from '@muster/daemon/flag-values';
-import { CLIENT_FLAGS, findExposedUrl } from '@muster/daemon/flags';
-import { formatHelp } from '@muster/daemon/help';
+} from '@muster/process/flag-values';
+import { formatHelp } from '@muster/process/help';
 
 const duration = (text: string): number => (parseDuration(text) === 0 ? 0 : parsePositiveDuration(text));
 

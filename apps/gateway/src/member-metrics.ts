@@ -1,7 +1,7 @@
 /** Reads a few of a member's metrics from its client port, where both etcd and Muster serve them. */
 import type { RequestOptions } from 'node:https';
 import type { MemberMetrics } from '@muster/contract';
-import { fetchMetrics } from '@muster/daemon/http-client';
+import { fetchMetrics } from '@muster/etcd-client/metrics-page';
 
 /** Rejects if the page cannot be read. `options` holds the TLS settings and the signal that ends the request. */
 export async function scrapeMember(clientUrl: string, options: RequestOptions): Promise<MemberMetrics> {

@@ -171,6 +171,7 @@ export {
   LOCAL_CLUSTER,
 } from './resource-names.ts';
 export type * from './resources.ts';
+export { watchReason } from './watch-reason.ts';
 export {
   type AnswerFrame,
   CALLER_RETURN_MS,

@@ -5,9 +5,9 @@ import type { AdapterContext, AdapterListener } from '@muster/adapters/context';
 import type { XdsOptions } from '@muster/adapters/xds';
 import { throttleWarnings } from '@muster/base';
 import type { Gateway, Identities, Metrics, openRatePolicy, V1 } from '@muster/gateway';
+import { BadValue, parseListenUrls, parseNames, parseNetworks } from '@muster/process/flag-values';
 import type { Credentials } from '@muster/registry';
 import { flag, misused, type ParsedFlags } from './command-line.ts';
-import { BadValue, parseListenUrls, parseNames, parseNetworks } from './flag-values.ts';
 
 /** Parses `name` or `name:password`. */
 function parseUser(text: string): Credentials | undefined {

@@ -1,7 +1,7 @@
 /** Reads a table of flags from arguments, by the rules of Go's flag package, and from the environment. */
 import { StartRefused } from '@muster/process';
-import { BadValue, type Parser } from './flag-values.ts';
-import type { HelpRow } from './help.ts';
+import { BadValue, type Parser } from '@muster/process/flag-values';
+import type { HelpRow } from '@muster/process/help';
 
 /** `fallback` is the default, written as a user would type it. */
 export type ServerFlag<T = unknown> = {

@@ -12,8 +12,6 @@ import {
   normalOrigin,
 } from '@muster/gateway';
 import { fitHeap, fitHeapEvenly, fitHeapSteeply } from '@muster/process';
-import { HISTORY_LIMITS } from '@muster/registry';
-import { flag, misused, type ParsedFlags, type ServerFlag } from './command-line.ts';
 import {
   BadValue,
   parseBoolean,
@@ -22,7 +20,9 @@ import {
   parsePositiveDuration,
   parseText,
   parseUnsigned,
-} from './flag-values.ts';
+} from '@muster/process/flag-values';
+import { HISTORY_LIMITS } from '@muster/registry';
+import { flag, misused, type ParsedFlags, type ServerFlag } from './command-line.ts';
 import { parseWebhookTypes, parseWebhookUrls, readWebhookSecrets } from './webhooks.ts';
 
 /** Parses comma-separated origins, or `*`, and normalises them as browsers do. */

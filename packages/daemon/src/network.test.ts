@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { type AddressInfo, isIP, type LookupFunction } from 'node:net';
 import { test } from 'node:test';
-import { parseNetworks } from './flag-values.ts';
+import { parseNetworks } from '@muster/process/flag-values';
 import { networkWithin } from './network.ts';
 
 /** `answer` holds the addresses of any name, or the code of the lookup's error. */

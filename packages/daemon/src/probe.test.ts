@@ -6,8 +6,8 @@ import { type AddressInfo, isIP, type LookupFunction, type Server } from 'node:n
 import { type TestContext, test } from 'node:test';
 import type { HealthCheck } from '@muster/contract';
 import { nodeClock } from '@muster/process';
+import { parseNetworks } from '@muster/process/flag-values';
 import { parseCheck, type StoredCheck } from '@muster/services';
-import { parseNetworks } from './flag-values.ts';
 import { probeWithin } from './probe.ts';
 
 async function setup(t: TestContext, server: Server = createServer((_, response) => response.end())) {

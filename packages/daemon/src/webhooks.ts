@@ -5,8 +5,8 @@ import { readFileSync } from 'node:fs';
 import { type IncomingMessage, request as plain } from 'node:http';
 import { request as secure } from 'node:https';
 import { orElse } from '@muster/base';
+import { BadValue, parseNames } from '@muster/process/flag-values';
 import { EVENT_TYPES, type Receiver, type WebhookDelivery } from '@muster/registry';
-import { BadValue, parseNames } from './flag-values.ts';
 
 type WebhookSettings = {
   readonly urls: readonly URL[];

@@ -12,7 +12,6 @@ export {
 } from './auth/auth-checks.ts';
 export type { AuthStore } from './auth/auth-store.ts';
 export { ALL_PERMISSIONS, GrantedPermissions, type KeyPermissions } from './auth/key-permissions.ts';
-export { watchReason } from './auth/watch-reason.ts';
 
 export {
   changesPermissions,

@@ -1,5 +1,5 @@
 /** Lists the commands and flags of all programs. Each line repeats its command, so that a diff needs no context. */
-import { parseBoolean } from '@muster/daemon/flag-values';
+
 import { rootCommand } from '../../../apps/cli/src/commands/root.ts';
 import type { Flags } from '../../../apps/cli/src/flags/flag.ts';
 import { GLOBAL_FLAGS } from '../../../apps/cli/src/flags/globals.ts';
@@ -13,6 +13,7 @@ import {
   toEnvName,
 } from '../../../apps/server/src/config/flag-table.ts';
 import { IGNORED, IGNORED_BOOLEANS } from '../../../apps/server/src/config/unsupported-flags.ts';
+import { parseBoolean } from '../../../packages/process/src/flag-values.ts';
 
 const formatLines = (lines: readonly string[]) => `${lines.toSorted().join('\n')}\n`;
 /** A duration keeps the text that it was parsed from. */

@@ -1,4 +1,4 @@
-import { BadValue, parseBoolean, parseNames } from '@muster/daemon/flag-values';
+import { BadValue, parseBoolean, parseNames } from '@muster/process/flag-values';
 import { type GoDuration, parseDuration } from './duration.ts';
 import { parseDecimal } from './numbers.ts';
 

@@ -1,6 +1,6 @@
 import { hostname, userInfo } from 'node:os';
 import { orElse } from '@muster/base';
-import { BadValue } from '@muster/daemon/flag-values';
+import { BadValue } from '@muster/process/flag-values';
 import { CommandFailure } from '../process/failure.ts';
 import type { GoDuration } from './duration.ts';
 import { bool, duration, type FlagValues, filePath, groupFlags, string, strings } from './flag.ts';

@@ -1,4 +1,4 @@
-import { formatHelp, type HelpRow } from '@muster/daemon/help';
+import { formatHelp, type HelpRow } from '@muster/process/help';
 import type { Flag, Flags } from '../flags/flag.ts';
 import { type CommandGroup, type Definition, formatUsage, isGroup } from './tree.ts';
 

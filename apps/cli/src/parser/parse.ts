@@ -1,5 +1,5 @@
 import { nearest } from '@muster/base';
-import { BadValue } from '@muster/daemon/flag-values';
+import { BadValue } from '@muster/process/flag-values';
 import { bool, type Flag, type Flags } from '../flags/flag.ts';
 import { CommandFailure, Exit } from '../process/failure.ts';
 import { type CommandGroup, type Definition, formatUsage, isGroup } from './tree.ts';

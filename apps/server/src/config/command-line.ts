@@ -2,8 +2,8 @@
 
 import { type Environment, nearest } from '@muster/base';
 import { misused, parseValue, scanArguments } from '@muster/daemon/command-line';
-import { BadBoolean, parseBoolean } from '@muster/daemon/flag-values';
 import { StartRefused } from '@muster/process';
+import { BadBoolean, parseBoolean } from '@muster/process/flag-values';
 import { formatVariable, REGISTRATION_FIELDS } from '@muster/services';
 import { badFile, readConfigFile, type Setting } from './config-file.ts';
 import { toFlagText } from './file-values.ts';

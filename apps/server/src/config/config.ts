@@ -1,12 +1,12 @@
 import { fileURLToPath } from 'node:url';
 import { goDurationMs, orElse } from '@muster/base';
 import type { AdapterValues } from '@muster/daemon/adapters';
-import { BadValue, parseUnsigned } from '@muster/daemon/flag-values';
 import { readClientLimits, readClientPolicy } from '@muster/daemon/flags';
 import { defaultDataDir } from '@muster/disk/member-ids';
 import type { GrpcLimits } from '@muster/etcd/grpc-server';
 import { DEFAULT_LIMITS, type GatewayLimits } from '@muster/gateway';
 import { StartRefused } from '@muster/process';
+import { BadValue, parseUnsigned } from '@muster/process/flag-values';
 import type { ServerCommandLine } from './command-line.ts';
 import { readTlsConfig } from './config-tls.ts';
 import { CLIENT_URL_FLAGS, FLAGS } from './flag-table.ts';

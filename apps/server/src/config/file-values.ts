@@ -1,7 +1,7 @@
 /** Spells the values of a member's file as flags. etcd reads the file as YAML 1.1, with Go's forms of numbers. */
 
-import { parseBoolean, parseDelay, parseDuration, parsePositiveDuration } from '@muster/daemon/flag-values';
 import type { YamlScalar } from '@muster/files/yaml';
+import { parseBoolean, parseDelay, parseDuration, parsePositiveDuration } from '@muster/process/flag-values';
 import { FLAGS, type FlagName } from './flag-table.ts';
 
 const TRUE = /^(?:y|yes|on)$/i;

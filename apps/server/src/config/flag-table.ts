@@ -2,6 +2,7 @@
 
 import { ADAPTER_FLAGS, ADAPTER_URL_FLAGS } from '@muster/daemon/adapters';
 import { flag, type ParsedFlags, type ServerFlag, toVariableName } from '@muster/daemon/command-line';
+import { CLIENT_FLAGS } from '@muster/daemon/flags';
 import {
   type Parser,
   parseBoolean,
@@ -16,8 +17,7 @@ import {
   parsePositiveDuration,
   parseText,
   parseUnsigned,
-} from '@muster/daemon/flag-values';
-import { CLIENT_FLAGS } from '@muster/daemon/flags';
+} from '@muster/process/flag-values';
 import {
   parseChoice,
   parseFeatureGates,

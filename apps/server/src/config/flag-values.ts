@@ -1,5 +1,5 @@
 /** Parses the values of flags that only a member has. Error messages follow etcd and Go's flag package. */
-import { BadValue, type Parser, parseBoolean, parseEnum, parseNames } from '@muster/daemon/flag-values';
+import { BadValue, type Parser, parseBoolean, parseEnum, parseNames } from '@muster/process/flag-values';
 
 /** Parses comma-separated listen or advertise URLs and sorts them, as etcd does. */
 export function parseUrls(text: string): string[] {

@@ -1,6 +1,6 @@
 import { listFlags } from '@muster/daemon/command-line';
-import { formatHelp } from '@muster/daemon/help';
 import { StartRefused } from '@muster/process';
+import { formatHelp } from '@muster/process/help';
 import { FLAG_GROUPS, type MemberFlag, toEnvName } from './flag-table.ts';
 
 /** The program's name, unless another program embeds it. */

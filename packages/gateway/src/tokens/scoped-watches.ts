@@ -1,14 +1,13 @@
 import { abortedWhen } from '@muster/admission';
 import { type Clock, onAbort, type Timer } from '@muster/base';
-import { KvError } from '@muster/contract';
-import {
-  type EtcdApi,
-  type EtcdCallOptions,
-  type WatchHandle,
-  type WatchRequest,
-  type WatchResponse,
-  type WatchSink,
-  watchReason,
+import { KvError, watchReason } from '@muster/contract';
+import type {
+  EtcdApi,
+  EtcdCallOptions,
+  WatchHandle,
+  WatchRequest,
+  WatchResponse,
+  WatchSink,
 } from '@muster/kv';
 import { HeldResponses } from './held-responses.ts';
 import type { Issuers } from './issuers.ts';

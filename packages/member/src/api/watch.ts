@@ -1,6 +1,6 @@
 import { getClientAddress } from '@muster/admission';
 import { EMPTY_BYTES, mark, onAbort } from '@muster/base';
-import { ERRORS, KvError } from '@muster/contract';
+import { ERRORS, KvError, watchReason } from '@muster/contract';
 import {
   checkRead,
   type EtcdApi,
@@ -10,7 +10,6 @@ import {
   type WatchHandle,
   type WatchRequest,
   type WatchSink,
-  watchReason,
 } from '@muster/kv';
 import { ANY_USER_OF_THE_NAME } from '../apply/ended-logins.ts';
 import { reasonAgainstWatch } from '../apply/watch-permissions.ts';

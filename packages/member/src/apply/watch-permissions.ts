@@ -1,5 +1,5 @@
-import { KvError } from '@muster/contract';
-import { type AuthStore, type Identity, type Principal, watchReason } from '@muster/kv';
+import { KvError, watchReason } from '@muster/contract';
+import type { AuthStore, Identity, Principal } from '@muster/kv';
 import type { MemberState } from '../state/member-state.ts';
 import type { Applying } from './effects.ts';
 import { hasLoginEnded, isUserGone } from './ended-logins.ts';

@@ -1,7 +1,7 @@
 /** Lets all subscribers of a service share one watch of the store. */
 import { getClientAddress, LIMITS, Limiter } from '@muster/admission';
-import { ERRORS, isScopedToken, KvError } from '@muster/contract';
-import { type EtcdCallOptions, type WatchHandle, type WatchSink, watchReason } from '@muster/kv';
+import { ERRORS, isScopedToken, KvError, watchReason } from '@muster/contract';
+import type { EtcdCallOptions, WatchHandle, WatchSink } from '@muster/kv';
 import type { RegistryContext } from '../store/context.ts';
 import { type CatalogQuery, checkAccess } from '../store/instances.ts';
 import { type FeedHost, FeedSubscriber, ServiceFeed } from './service-feed.ts';

@@ -2,8 +2,8 @@
 import { setTimeout } from 'node:timers/promises';
 import { idText, trustListed, withDefaultHost } from '@muster/base';
 import { isLocal, KvError } from '@muster/contract';
-import { fetchMetrics } from '@muster/daemon/http-client';
 import type { ClientTls } from '@muster/etcd-client';
+import { fetchMetrics } from '@muster/etcd-client/metrics-page';
 import type { EtcdApi, EtcdCallOptions, MemberInfo } from '@muster/kv';
 import { type EtcdClient, loadTls, parseAddress } from '../../client/connect.ts';
 import { callTimeoutMs } from '../../flags/globals.ts';

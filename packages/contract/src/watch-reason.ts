@@ -1,4 +1,4 @@
-import { ERRORS, GrpcCode, KvError } from '@muster/contract';
+import { ERRORS, GrpcCode, KvError } from './errors.ts';
 
 const CODE_NAMES: Readonly<Record<number, string>> = {
   [GrpcCode.INVALID_ARGUMENT]: 'InvalidArgument',
