@@ -11,6 +11,9 @@ export { ServerSession } from './election/session.ts';
 export { auditAdministration } from './events/administration.ts';
 export { type AuditOptions, auditWrites } from './events/audit.ts';
 export type { Receiver, WebhookDelivery } from './events/webhook.ts';
+export { type Absence, Absences, POLLING_MS } from './presence/absences.ts';
+export { ExpectedClients } from './presence/expected-clients.ts';
+export { describeUnknown } from './presence/gaps.ts';
 export { listKeys, Reflector, type StorePosition } from './reflector/reflector.ts';
 export {
   HISTORY_LIMITS,
@@ -33,6 +36,6 @@ export type {
 } from './secrets/secret-keys.ts';
 export type { Precondition } from './store/conditions.ts';
 export type { Credentials } from './store/login.ts';
-export { describeUnknown, PeerQueries, type QueryPeers } from './store/peer-queries.ts';
+export { PeerQueries, type QueryPeers } from './store/peer-queries.ts';
 export type { VersionTotal } from './traffic/traffic-table.ts';
 export type { Registered } from './writer/register.ts';

@@ -4,11 +4,13 @@ import { onAbort, type Steps, waitAtMost } from '@muster/base';
 import { KvError, listPatterns } from '@muster/contract';
 import type { EtcdCallOptions } from '@muster/kv';
 import type { StoreContext } from '@muster/store-access';
+import { describeUnknown } from '../presence/gaps.ts';
 import { checkAccess } from '../store/instances.ts';
-import { describeUnknown, identify, type PeerQueries, type QueryPeers } from '../store/peer-queries.ts';
+import { identify, type PeerQueries, type QueryPeers } from '../store/peer-queries.ts';
 import { ReadAccess } from '../store/read-access.ts';
 import { type CallsQuestion, mergeCalls, reportCalls } from './calls.ts';
-import type { ObserverQuestion, ObserverReport, Observers } from './observers.ts';
+import type { ObserverQuestion, ObserverReport } from './observer-report.ts';
+import type { Observers } from './observers.ts';
 import { mergeStillCalled } from './still-called.ts';
 
 /** The options that only a server can give to a `Registry`. */

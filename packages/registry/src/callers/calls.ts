@@ -1,10 +1,15 @@
 /** Counts observers by caller and called service. */
 import type { Steps } from '@muster/base';
 import { type Call, type CallList, listPatterns } from '@muster/contract';
-import { listServices, type ObserverClient, type Observers } from './observers.ts';
+import { type ReportedGaps, reportGaps } from '../presence/gaps.ts';
+import { listServices, type ObserverClient } from './observer.ts';
+import type { Observers } from './observers.ts';
 
 /** With `services`, only the calls to and from these services are wanted. */
 export type CallsQuestion = { readonly ns: string; readonly services?: readonly string[] | undefined };
+
+/** The calls of one server's clients. */
+type CallsReport = Omit<CallList, 'unknown'> & ReportedGaps;
 
 type Caller = Pick<Call, 'from' | 'program'>;
 
@@ -30,14 +35,14 @@ class CallCounter {
     else this.#calls.set(key, { ...(from && { from }), ...(program && { program }), to, clients });
   }
 
-  list(unknown: string[]): CallList {
+  list(): Omit<CallList, 'unknown'> {
     const calls = [...this.#calls.keys()].sort().map((key) => this.#calls.get(key) as Call);
-    return { calls, ...(this.more && { more: true }), unknown };
+    return { calls, ...(this.more && { more: true }) };
   }
 }
 
 /** Reports the calls of this server's clients. */
-export function* reportCalls(table: Observers, { ns, services }: CallsQuestion): Steps<CallList> {
+export function* reportCalls(table: Observers, { ns, services }: CallsQuestion): Steps<CallsReport> {
   const wanted = services && new Set(services);
   const wantedPatterns = services && new Set(services.flatMap(listPatterns));
   const counter = new CallCounter();
@@ -65,8 +70,7 @@ export function* reportCalls(table: Observers, { ns, services }: CallsQuestion):
     for (const caller of named?.map((from) => toCaller(client, from)) ?? known.callers)
       if (isCalled || wanted?.has(caller.from ?? '')) counter.add(caller, service, 1);
   }
-  const overGrpc = `${undeclared} over gRPC, which do not say who calls`;
-  return counter.list(undeclared > 0 ? [overGrpc] : []);
+  return { ...counter.list(), ...reportGaps([{ kind: 'undeclared', count: undeclared }]) };
 }
 
 /** Names a client by its user, or else by the services that it registers, or else by its program. */
@@ -81,7 +85,7 @@ export const toCaller = ({ client }: ObserverClient, from: string, user?: string
 
 /** Adds up the reports of all servers. A calling service that the client may not read is counted without its name. */
 export function* mergeCalls(
-  reports: readonly CallList[],
+  reports: readonly CallsReport[],
   mayRead: (name: string) => boolean,
   unknown: string[],
 ): Steps<CallList> {
@@ -94,5 +98,5 @@ export function* mergeCalls(
     }
     yield;
   }
-  return counter.list(unknown);
+  return { ...counter.list(), unknown };
 }

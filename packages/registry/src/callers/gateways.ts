@@ -7,7 +7,7 @@ import { campaign } from '../election/election.ts';
 import { ServerSession } from '../election/session.ts';
 import type { RegistryContext } from '../store/context.ts';
 import type { QueryPeers, ServerAnswer } from '../store/peer-queries.ts';
-import type { ObserverQuestion } from './observers.ts';
+import type { ObserverQuestion } from './observer-report.ts';
 
 const REMEDY = `start this gateway with --token-user NAME:PASSWORD, for a user who may write ${GATEWAYS_ELECTION}/`;
 const LIST_MS = 1000;

@@ -4,7 +4,8 @@ import { runSteps } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { CALLER_RETURN_MS } from '@muster/contract';
 import { reportCalls } from './calls.ts';
-import { type ObserverReport, Observers } from './observers.ts';
+import type { ObserverReport } from './observer-report.ts';
+import { Observers } from './observers.ts';
 
 function smallTable() {
   const clock = new ManualClock();
@@ -27,7 +28,11 @@ test('a client whose connection broke is awaited for two seconds, and is unknown
   clock.advance(1_999);
   assert.equal(report().waiting, 1, 'it has not seen anything since');
   clock.advance(CALLER_RETURN_MS - 2_000);
-  assert.deepEqual(report(), { ...NOBODY, unknown: ['1 that lost the connection before seeing the change'] });
+  assert.deepEqual(report(), {
+    ...NOBODY,
+    gaps: [{ kind: 'lost', count: 1 }],
+    unknown: ['1 that lost the connection before seeing the change'],
+  });
   assert.deepEqual(report('orders', 4), NOBODY);
   clock.advance(1);
   assert.deepEqual(report(), NOBODY);

@@ -12,7 +12,8 @@ import { instanceOfKey } from '@muster/services';
 import { OUTSIDERS, PROGRAM, type Reporter, type TrafficTable } from '../traffic/traffic-table.ts';
 import { listCallers, toCaller } from './calls.ts';
 import type { CallerLogin } from './logins.ts';
-import type { ObserverClient, Observers, SubscriptionPermission } from './observers.ts';
+import type { ObserverClient, SubscriptionPermission } from './observer.ts';
+import type { Observers } from './observers.ts';
 import { OwnInstances } from './own-instances.ts';
 import { StillCalledReports } from './still-called.ts';
 

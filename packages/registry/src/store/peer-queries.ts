@@ -27,7 +27,7 @@ type PeerQueryKind<Question, Report> = {
   report(questions: readonly Question[]): Steps<Report[] | Promise<Report[]>>;
 };
 
-type MemberReports<Report> = readonly (Peer & { readonly report: Report | undefined })[] | undefined;
+export type MemberReports<Report> = readonly (Peer & { readonly report: Report | undefined })[] | undefined;
 
 type PendingQuestion<Question, Report> = {
   readonly question: Question;
@@ -146,27 +146,3 @@ export class PeerQueries {
 
 /** Returns the client of a call for a fair queue. A call that names no client counts as a client of its own. */
 export const identify = (call: EtcdCallOptions): ClientId => call.caller ?? { address: '', connection: call };
-
-const NOBODY_TO_ASK = 'the clients of other gateways, and of the cluster itself';
-
-/** Describes the callers that the reports do not cover. */
-export function describeUnknown(
-  reports: readonly { readonly unknown: readonly string[] }[],
-  others: MemberReports<unknown>,
-): string[] {
-  const silent = others
-    ?.filter(({ report }) => report === undefined)
-    .map(({ server }) => `the clients of ${server}, which did not report`);
-  return [...(silent ?? [NOBODY_TO_ASK]), ...mergeSentences(reports.flatMap((report) => report.unknown))];
-}
-
-/** Removes repeated sentences. If sentences differ only in a count at their beginning, the counts are added up. */
-function mergeSentences(sentences: readonly string[]): string[] {
-  const sums = new Map<string, number>();
-  for (const sentence of sentences) {
-    const count = /^\d*/.exec(sentence)?.[0] ?? '';
-    const rest = sentence.slice(count.length);
-    sums.set(rest, (sums.get(rest) ?? 0) + Number(count));
-  }
-  return [...sums].map(([rest, sum]) => `${sum || ''}${rest}`);
-}
