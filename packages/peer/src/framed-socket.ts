@@ -13,9 +13,12 @@ export type SocketEnd =
   | { readonly kind: 'gone'; readonly detail: string }
   /** The peer is unreachable or timed out, and may still be running. */
   | { readonly kind: 'lost'; readonly detail: string }
+  /** The peer has refused the handshake. */
+  | { readonly kind: 'refused'; readonly reason: string }
   | { readonly kind: 'malformed'; readonly detail: string };
 
 export function describeEnd(end: SocketEnd): string {
+  if (end.kind === 'refused') return `refused: ${end.reason}`;
   return end.kind === 'goodbye' ? `goodbye: ${end.why}` : end.detail;
 }
 

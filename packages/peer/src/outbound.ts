@@ -302,7 +302,7 @@ export class Outbound {
       if (code === 'duplicate-id') this.#onDuplicateId(reason);
       // An unknown sender may become known at any moment. Other refusals will last.
       const delayMs = code === 'unknown-sender' ? undefined : this.#env.limits.refusedRedialMs;
-      this.#down({ kind: 'lost', detail: `refused: ${reason}` }, delayMs);
+      this.#down({ kind: 'refused', reason }, delayMs);
       return;
     }
     this.#up(state, answer.welcome);
@@ -350,7 +350,7 @@ export class Outbound {
     this.#state = { at: 'waiting', timer: clock.schedule(wait, () => this.#dial()) };
     const detail = describeEnd(end);
     // Log the first failure and each new refusal, but not every failed dial.
-    const isNews = this.#problem === '' || (detail.startsWith('refused: ') && detail !== this.#problem);
+    const isNews = this.#problem === '' || (end.kind === 'refused' && detail !== this.#problem);
     if (isNews) log.warn({ peer: idText(this.peer), reason: detail }, 'no connection to peer');
     if (isNews) this.#problem = detail;
     const gone = end.kind === 'gone' || (end.kind === 'goodbye' && end.why === 'stopping');

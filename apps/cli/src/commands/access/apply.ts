@@ -38,7 +38,7 @@ export const applyAccess: RunVerb<typeof ACCESS_FLAGS> = async (call) => {
   }
   const rows = plan.steps.map(({ kind, name, result, changes }) => [kind, name, result, changes.join('; ')]);
   await call.printer.print(listView(['KIND', 'NAME', 'RESULT', 'CHANGES'], rows, () => plan.steps));
-  for (const warning of plan.warnings) call.io.err(`Warning: ${warning}.\n`);
+  for (const { text } of plan.warnings) call.io.err(`Warning: ${text}.\n`);
   if (call.flags['dry-run']) call.io.err('This was a dry run, so nothing was written.\n');
   const status = await client.api.authStatus(client.options(call.signal)).catch(() => undefined);
   if (status?.enabled === false)

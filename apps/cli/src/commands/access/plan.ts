@@ -55,9 +55,15 @@ type AccessStep = {
   readonly changes: readonly string[];
 };
 
+type AccessWarning = {
+  /** A service has more roles than its line gives it, a user's calls count for nothing, or the file has left out root. */
+  readonly kind: 'extra-roles' | 'ignored-calls' | 'root-stays';
+  readonly text: string;
+};
+
 export type AccessPlan = {
   readonly steps: readonly AccessStep[];
-  readonly warnings: readonly string[];
+  readonly warnings: readonly AccessWarning[];
   /** The users who have left the file and keep access, each with the roles that were given by hand. */
   readonly remaining: ReadonlyMap<string, readonly string[]>;
   /** In this order nobody lacks, at any moment, a permission that both the old and the new file give. */
@@ -191,9 +197,10 @@ function planUnlisted(planning: Planning): AccessStep[] {
   const { file, state, before, planner } = planning;
   const unlisted = before.users.filter((name) => !file.services.has(name) && !file.users.has(name));
   if (unlisted.includes(ROOT))
-    planner.warnings.push(
-      'root stays, because no file can remove it: user passwd root ends the use of its password',
-    );
+    planner.warnings.push({
+      kind: 'root-stays',
+      text: 'root stays, because no file can remove it: user passwd root ends the use of its password',
+    });
   const users = unlisted.filter((name) => name !== ROOT);
   const issuers = before.issuers.filter((old) => !file.issuers.some((issuer) => isSameIssuer(issuer, old)));
   const services = [...state.roles.keys()]
@@ -253,20 +260,26 @@ function planDocument({ before, planner }: Planning, document: AccessDocument): 
   planner.putRole(ACCESS_ROLE, [{ type: 'read', key: encodeAccess({ ...document, version }) }]);
 }
 
-function listWarnings({ file, state, before }: Planning): string[] {
-  return [...state.users].flatMap(([name, roles]) => {
+function listWarnings({ file, state, before }: Planning): AccessWarning[] {
+  return [...state.users].flatMap(([name, roles]): AccessWarning | [] => {
     if (
       roles.some(isCustomRole) &&
       file.services.size > 0 &&
       !file.services.has(name) &&
       !file.users.has(name)
     )
-      return `drains and rollouts ignore the calls of ${name}: if it calls services, list it under services`;
+      return {
+        kind: 'ignored-calls',
+        text: `drains and rollouts ignore the calls of ${name}: if it calls services, list it under services`,
+      };
     const others = (file.services.has(name) ? roles : [])
       .filter((role) => role !== toServiceRole(name) && !isInternalRole(role))
       .filter((role) => !before.users.includes(name) || !isUserRole(role));
     if (others.length === 0) return [];
-    return `${name} may do more than its line says, by the role ${others.join(' and ')}: user revoke-role takes that away`;
+    return {
+      kind: 'extra-roles',
+      text: `${name} may do more than its line says, by the role ${others.join(' and ')}: user revoke-role takes that away`,
+    };
   });
 }
 
@@ -303,7 +316,7 @@ class Planner {
   readonly #additions: Write[] = [];
   readonly #removals: Write[] = [];
   readonly demoted = new Set<string>();
-  readonly warnings: string[] = [];
+  readonly warnings: AccessWarning[] = [];
   readonly remaining = new Map<string, readonly string[]>();
   readonly #users: Map<string, readonly string[]>;
   readonly #roles: Map<string, readonly Permission[]>;

@@ -29,8 +29,8 @@ export const checkAccess: DoctorCheck = async (survey) => {
   const known = new Set([...FOUNDERS, ...ruleUsers, ...planned]);
   const apply = `musterd ctl access apply ${path}`;
   const remarks = warnings
-    .filter((text) => text.includes('revoke-role'))
-    .map((text) => ({ problem: `${text}.`, remedy: 'Revoke that role.' }));
+    .filter(({ kind }) => kind === 'extra-roles')
+    .map(({ text }) => ({ problem: `${text}.`, remedy: 'Revoke that role.' }));
   for (const { kind, name, result } of feasible.filter((step) => step.result !== 'unchanged'))
     remarks.push({ problem: `The ${kind} ${name} must be ${result} to match ${source}.`, remedy: apply });
   for (const user of [...state.users.keys()].filter((name) => !known.has(name))) {
