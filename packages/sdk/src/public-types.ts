@@ -18,13 +18,8 @@ export type {
   PutOptions,
   PutResult,
   Selection,
-  Txn,
-  TxnCompare,
-  TxnOp,
-  TxnOpResult,
-  TxnOptions,
-  TxnResult,
 } from './kv/kv.ts';
+export type { Txn, TxnCompare, TxnOp, TxnOpResult, TxnOptions, TxnResult } from './kv/txn.ts';
 export type { LossReason } from './leases/lease-session.ts';
 export type { Lease, Leases } from './leases/leases.ts';
 export type { Health, RegistrationEvent } from './services/reconciler.ts';

@@ -1,6 +1,7 @@
 import { fromBinaryString } from '@muster/base';
 import type { EntryResource } from '@muster/contract';
 import { MusterError } from '../core/errors.ts';
+import type { CallResult } from '../transport/rest-client.ts';
 import type { Codec, RawValue } from './codec.ts';
 
 /** A key with its decoded value. */
@@ -80,3 +81,5 @@ function decodeBase64(base64: string): Uint8Array {
     throw new MusterError('BAD_RESPONSE', 'expected base64');
   }
 }
+
+export const readEpoch = (response: CallResult): string | undefined => response.header('x-store-epoch');

@@ -1,5 +1,5 @@
 import { utf8Text } from '@muster/base';
-import type { EntryResource, KeyPage, PutResource, TxnResultResource } from '@muster/contract';
+import type { EntryResource, KeyPage, PutResource } from '@muster/contract';
 import { type Duration, durationMs } from '../core/duration.ts';
 import { MusterError, toMusterError } from '../core/errors.ts';
 import { checkOptions, omitUndefined } from '../core/options.ts';
@@ -7,15 +7,14 @@ import {
   ACCEPT_JSON,
   CALL_OPTIONS,
   type CallOptions,
-  type CallResult,
-  JSON_HEADERS,
   parseJsonBody,
   type RestClient,
 } from '../transport/rest-client.ts';
 import type { RetryPolicy } from '../transport/retry.ts';
 import { type Codec, chooseCodec, type RawValue, rawCodec } from './codec.ts';
-import { type Entry, encodeBase64, type Key, toEntry } from './entry.ts';
+import { type Entry, encodeBase64, type Key, readEpoch, toEntry } from './entry.ts';
 import { keepDigits } from './rounded-reads.ts';
+import { commit, type Txn, type TxnOptions, type TxnResult } from './txn.ts';
 
 export type GetOptions<T> = CallOptions & {
   /** Decodes the values, as `jsonCodec()` does. Default: `textCodec`. */
@@ -101,109 +100,6 @@ export type Page<T> = {
 /** Await it to get the first page, or iterate over it to get every entry, all at one revision. */
 export type Listing<T> = AsyncIterable<Entry<T>> & PromiseLike<Page<T>>;
 
-type TxnKeys =
-  | {
-      /** Selects this one key. */
-      readonly key: string;
-    }
-  | {
-      /** Selects all keys that begin with this text. */
-      readonly prefix: string;
-    };
-
-/** Comparisons, operations and results have the same shapes as in `POST /v1/txn`. */
-export type TxnCompare = TxnKeys & {
-  /** How the stored value, on the left, must compare with the given one. Default: `=`. */
-  readonly op?: '=' | '!=' | '<' | '>';
-} & (
-    | {
-        /** Compares the revision of the key's last write, which is 0 for a missing key. */
-        readonly modRevision: number;
-      }
-    | {
-        /** Compares the revision of the key's creation, which is 0 for a missing key. */
-        readonly createRevision: number;
-      }
-    | {
-        /** Compares the number of writes since the key was created. */
-        readonly version: number;
-      }
-    | {
-        /** Compares the key's value. */
-        readonly value: string;
-      }
-    | {
-        /** Compares the id of the key's lease, in hexadecimal. */
-        readonly lease: string;
-      }
-    | {
-        /** Whether the key must exist or be missing. */
-        readonly exists: boolean;
-      }
-  );
-export type TxnOp =
-  | {
-      /** Writes one key. */
-      readonly put: {
-        /** The key to write. */
-        readonly key: string;
-        /** The text to store. */
-        readonly value: string;
-        /** The id of the lease to attach the key to. Default: no lease. */
-        readonly lease?: string;
-        /** Returns the entry that was replaced. Default: false. */
-        readonly prev?: boolean;
-      };
-    }
-  | {
-      /** Reads a key or a prefix. */
-      readonly get:
-        | {
-            /** Selects this one key. */
-            readonly key: string;
-          }
-        | {
-            /** Selects all keys that begin with this text. */
-            readonly prefix: string;
-            /** The largest number of entries to return, up to 1000. Default: all entries. */
-            readonly limit?: number;
-          };
-    }
-  | {
-      /** Deletes a key or a prefix. */
-      readonly delete: TxnKeys & {
-        /** Returns the entries that were deleted. Default: false. */
-        readonly prev?: boolean;
-      };
-    }
-  | {
-      /** Runs a nested transaction. */
-      readonly txn: Txn;
-    };
-export type Txn = {
-  /** The comparisons, which must all hold. Default: none, so that `then` runs. */
-  readonly if?: readonly TxnCompare[];
-  /** The operations to run if all comparisons hold. Default: none. */
-  readonly then?: readonly TxnOp[];
-  /** The operations to run if a comparison fails. Default: none. */
-  readonly else?: readonly TxnOp[];
-};
-export type TxnOptions = CallOptions & {
-  /** The `Entry.epoch` of the compared revisions. A store with another epoch rejects with `FOREIGN_EPOCH`. Default: any epoch. */
-  readonly epoch?: string;
-};
-export type TxnOpResult = {
-  readonly put?: { readonly prev?: Entry<RawValue> };
-  readonly get?: { readonly count: number; readonly items: readonly Entry<RawValue>[] };
-  readonly delete?: { readonly deleted: number; readonly prev?: readonly Entry<RawValue>[] };
-  readonly txn?: TxnResult;
-};
-export type TxnResult = {
-  readonly succeeded: boolean;
-  readonly revision: number;
-  readonly results: readonly TxnOpResult[];
-};
-
 /**
  * The key-value API. Reads, and writes with `ifRevision`, are retried on other members until the deadline. Other writes
  * are retried only if they cannot have been applied, or if `idempotent` is set.
@@ -272,8 +168,6 @@ async function get<T>(restClient: RestClient, key: Key, options: GetOptions<T>):
   if (response.status === 404) return null;
   return toEntry(parseJsonBody<EntryResource>(response), chooseCodec(options.codec), readEpoch(response));
 }
-
-const readEpoch = (response: CallResult): string | undefined => response.header('x-store-epoch');
 
 async function put<T>(
   restClient: RestClient,
@@ -403,42 +297,6 @@ async function update<T>(
       if (!changed || error.ambiguous || !(await mayRetry())) throw error;
     }
   }
-}
-
-async function commit(restClient: RestClient, txn: Txn, options: TxnOptions): Promise<TxnResult> {
-  checkOptions('kv.txn', options, { ...CALL_OPTIONS, epoch: 1 });
-  const reads = [...(txn.then ?? []), ...(txn.else ?? [])].every((op) => 'get' in op);
-  const response: CallResult = await restClient.call(
-    {
-      method: 'POST',
-      path: '/v1/txn',
-      headers: {
-        ...JSON_HEADERS,
-        ...(options.epoch !== undefined && { 'x-store-epoch': options.epoch }),
-      },
-      body: JSON.stringify(txn),
-      repeat: reads ? 'safe' : 'once',
-    },
-    options,
-  );
-  const wire = parseJsonBody<TxnResultResource>(response);
-  const raw = (entry: EntryResource) => toEntry(entry, rawCodec, readEpoch(response));
-  const toTxnResult = ({ succeeded, revision, results }: TxnResultResource): TxnResult => ({
-    succeeded,
-    revision,
-    results: results.map((result) => ({
-      ...(result.put && { put: result.put.prev ? { prev: raw(result.put.prev) } : {} }),
-      ...(result.get && { get: { count: result.get.count, items: result.get.items.map(raw) } }),
-      ...(result.delete && {
-        delete: {
-          deleted: result.delete.deleted,
-          ...(result.delete.prev && { prev: result.delete.prev.map(raw) }),
-        },
-      }),
-      ...(result.txn && { txn: toTxnResult(result.txn as TxnResultResource) }),
-    })),
-  });
-  return toTxnResult(wire);
 }
 
 function encodeValue<T>(key: Key, value: T, codec: Codec<T> | undefined): RawValue {
