@@ -26,6 +26,7 @@ import { pingFrame, textFrame } from '../../outbox/framing.ts';
 import { Outbox, type Outboxes } from '../../outbox/outbox.ts';
 import type { ClusterWatch } from '../context/cluster-state.ts';
 import { getRevision, type V1Context } from '../context/context.ts';
+import { Bookmarks } from './bookmarks.ts';
 import { parseClientFrame } from './client-frames.ts';
 import { ClusterFeed } from './cluster-feed.ts';
 import { ConfigSubscriptions } from './config-subscriptions.ts';
@@ -35,8 +36,6 @@ import { type SessionHooks, SocketSubscription } from './ws-subscription.ts';
 
 /** A connection is closed after this many heartbeat intervals of silence. */
 const SILENT_HEARTBEATS = 2.5;
-/** How long a bookmark waits for all subscriptions to report their progress. */
-const BOOKMARK_WAIT_MS = 1000;
 /** A client that was never welcomed may have no login, and has only this long to answer a close. */
 const REFUSED_MS = 1000;
 
@@ -75,6 +74,7 @@ export class WsSession {
   readonly #outbox: Outbox;
   readonly #subscriptions = new Map<string, SocketSubscription>();
   readonly #configs: ConfigSubscriptions;
+  readonly #bookmarks: Bookmarks;
   readonly #hooks: SessionHooks;
   readonly #self: SocketClient;
   readonly #isPage: boolean;
@@ -84,18 +84,12 @@ export class WsSession {
   readonly #earlyShare: BudgetShare;
   #state: State = 'hello';
   #epoch = '';
-  #newest = 0;
   #heardAtMs: number;
   #heartbeat: Timer | undefined;
   #heartbeatAtMs = 0;
   /** Whether the client has sent a frame since the last heartbeat. */
   #hasSpoken = false;
   #isRenewing = false;
-  /** The subscriptions that the pending bookmark, if any, still waits for. */
-  #bookmarkAwaits: Set<string> | undefined;
-  #bookmarkTimer: Timer | undefined;
-  /** Subscriptions for which the client has requested an individual bookmark. */
-  readonly #progressAsked = new Set<string>();
   /** The numbers of the last ping that asks for a confirmation, and of the last that was answered. */
   #pings = 0;
   #pongs = 0;
@@ -124,6 +118,7 @@ export class WsSession {
     this.#heardAtMs = this.#context.clock.nowMs();
     this.#isPage = isFromPage((name) => request.headers[name]?.toString());
     this.#token = socketToken(request.headers) ?? certificate;
+    this.#bookmarks = new Bookmarks(this.#context.clock, this.#subscriptions, (frame) => this.#data(frame));
     this.#hooks = {
       context: this.#context,
       cluster: deps.cluster,
@@ -133,8 +128,8 @@ export class WsSession {
       call: () => this.#call(),
       send: (frame) => this.#data(frame),
       confirm: () => this.#confirm(),
-      askProgress: (id) => this.#askProgress(id),
-      onProgress: (id, rev) => this.#progressed(id, rev),
+      askProgress: (id) => this.#bookmarks.askOne(id),
+      onProgress: (id, rev) => this.#bookmarks.noteProgress(id, rev),
       onEnded: (id) => this.#forget(id, true),
       onRefused: () => this.#close(CloseCode.UNAUTHENTICATED, 'not logged in any more'),
       onReplaced: () => this.#close(CloseCode.LATER, 'the store was replaced'),
@@ -247,7 +242,7 @@ export class WsSession {
       const header = await context.checkLogin({ ...context.leaderlessCall(this.#call()), caller });
       if (this.#ended()) return;
       this.#epoch = context.getEpoch(header);
-      this.#newest = getRevision(header);
+      this.#bookmarks.newest = getRevision(header);
       cluster = idToHex(header.clusterId);
     } catch (error) {
       if (this.#ended()) return;
@@ -273,7 +268,7 @@ export class WsSession {
       session: context.prng.uint64().toString(16).padStart(16, '0'),
       epoch: this.#epoch,
       cluster,
-      rev: this.#newest,
+      rev: this.#bookmarks.newest,
       heartbeatMs,
       limits: {
         subs,
@@ -332,8 +327,8 @@ export class WsSession {
         this.#control({ t: 'pong', n: frame.n });
         return;
       case 'progress':
-        if (frame.id === undefined) this.#askBookmark();
-        else this.#askProgress(frame.id);
+        if (frame.id === undefined) this.#bookmarks.askAll();
+        else this.#bookmarks.askOne(frame.id);
         return;
     }
   }
@@ -354,7 +349,7 @@ export class WsSession {
       // An early bookmark leaves in the same write, which spares both sides the heartbeat.
       if (revision === 0 || clock.nowMs() - this.#heartbeatAtMs < limits.heartbeatMs / 2) return;
       this.#scheduleHeartbeat();
-      this.#askBookmark(revision);
+      this.#bookmarks.askAll(revision);
     } catch (error) {
       this.#data({ t: 'renewed', results: [], problem: toProblem(error) });
     } finally {
@@ -410,12 +405,12 @@ export class WsSession {
     subscription.close();
     this.#forget(id, false);
     this.#data({ t: 'end', id });
-    this.#bookmarkAnswered(id);
+    this.#bookmarks.stopAwaiting(id);
   }
 
   #forget(id: string, isLost: boolean): void {
     this.#subscriptions.delete(id);
-    this.#progressAsked.delete(id);
+    this.#bookmarks.forget(id);
     this.#self.delete(id, isLost);
   }
 
@@ -450,57 +445,8 @@ export class WsSession {
       if (!this.#outbox.hasRoom) return;
       // Browsers answer pings automatically, which keeps an idle page connected.
       if (isQuiet) this.#ws.ping();
-      if (this.#state === 'open') this.#askBookmark();
+      if (this.#state === 'open') this.#bookmarks.askAll();
     });
-  }
-
-  #askProgress(id: string): void {
-    const subscription = this.#subscriptions.get(id);
-    if (!subscription) return;
-    this.#progressAsked.add(id);
-    subscription.feed.requestProgress();
-  }
-
-  /** Subscriptions that have reached `revision` need not ask the store for their progress. */
-  #askBookmark(revision = Number.POSITIVE_INFINITY): void {
-    if (this.#bookmarkAwaits) return;
-    this.#bookmarkAwaits = new Set();
-    const asked = [...this.#subscriptions.values()].filter(
-      (s) => (s.feed.delivered ?? revision) < revision && !s.feed.lagging,
-    );
-    for (const { id } of asked) this.#bookmarkAwaits.add(id);
-    if (asked.length === 0) {
-      this.#sendBookmarks();
-      return;
-    }
-    this.#bookmarkTimer = this.#context.clock.schedule(BOOKMARK_WAIT_MS, () => this.#sendBookmarks());
-    for (const subscription of asked) subscription.feed.requestProgress();
-  }
-
-  #progressed(id: string, rev: number): void {
-    this.#newest = Math.max(this.#newest, rev);
-    if (this.#progressAsked.delete(id)) this.#data({ t: 'bm', id, rev });
-    this.#bookmarkAnswered(id);
-  }
-
-  #bookmarkAnswered(id: string): void {
-    if (this.#bookmarkAwaits?.delete(id) && this.#bookmarkAwaits.size === 0) this.#sendBookmarks();
-  }
-
-  /** Sends one `bm` that holds for all subscriptions, and one for each that is ahead of the slowest. */
-  #sendBookmarks(): void {
-    this.#bookmarkAwaits = undefined;
-    if (this.#bookmarkTimer) this.#context.clock.cancel(this.#bookmarkTimer);
-    this.#bookmarkTimer = undefined;
-    const positions: { id: string; rev: number }[] = [];
-    let slowest = Number.POSITIVE_INFINITY;
-    for (const { id, feed, resumesFrom } of this.#subscriptions.values()) {
-      const { delivered } = feed;
-      if (delivered !== undefined) positions.push({ id, rev: delivered });
-      slowest = Math.min(slowest, delivered ?? resumesFrom ?? slowest);
-    }
-    this.#data({ t: 'bm', rev: positions.length === 0 ? Math.min(slowest, this.#newest) : slowest });
-    for (const { id, rev } of positions) if (rev > slowest) this.#data({ t: 'bm', id, rev });
   }
 
   /** Every WebSocket answers a ping once it has passed on the frames before it, also that of a client which ignores those. */
@@ -556,7 +502,8 @@ export class WsSession {
     this.#configs.close(isLost ? loss : 'left');
     for (const subscription of this.#subscriptions.values()) subscription.close();
     this.#subscriptions.clear();
-    for (const timer of [this.#heartbeat, this.#bookmarkTimer, this.#closeTimer]) {
+    this.#bookmarks.close();
+    for (const timer of [this.#heartbeat, this.#closeTimer]) {
       if (timer) this.#context.clock.cancel(timer);
     }
   }
