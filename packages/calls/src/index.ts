@@ -1,6 +1,7 @@
 export type { RequestOutline } from './attempt/answered-requests.ts';
 export { type Attempt, BODY_MAX_MS, LONG_MS } from './attempt/attempt.ts';
-export { type CallSpan, ServiceCall } from './attempt/call.ts';
+export { ServiceCall } from './attempt/call.ts';
+export type { CallSpan } from './attempt/call-span.ts';
 export type { Connections } from './attempt/connections.ts';
 export { DECODING, type Decoded, isCorrupt } from './attempt/decompression-errors.ts';
 export { DedicatedConnection } from './attempt/dedicated-connection.ts';
@@ -15,7 +16,8 @@ export { closeWebSockets, GOING_AWAY } from './attempt/websockets.ts';
 export { formatAnswer, LOAD_PROBE, type LoadReport } from './load/exchange.ts';
 export { LoadMeter, LoopMeter } from './load/load-meter.ts';
 export { type OpenProbeConnection, openProbeConnection } from './load/probe-connection.ts';
-export type { Explanation, Scheme } from './pick/balancer.ts';
+export type { Explanation } from './pick/explanation.ts';
+export type { Scheme } from './pick/scheme.ts';
 export {
   buildLaneHeaders,
   readLane,

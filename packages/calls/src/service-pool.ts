@@ -17,7 +17,7 @@ import { Dispatcher } from 'undici/index.js';
 import { AnsweredRequests } from './attempt/answered-requests.ts';
 import type { ServiceCall, Upstream } from './attempt/call.ts';
 import { type CallClock, ConnectTimer } from './attempt/connect-timer.ts';
-import { Connections, type InstanceConnectionOptions } from './attempt/connections.ts';
+import type { Connections } from './attempt/connections.ts';
 import { DispatcherCall, type DispatcherCallOptions } from './attempt/dispatcher-call.ts';
 import { ConnectionDrains } from './attempt/drains.ts';
 import { RetryBudget } from './attempt/retry-budget.ts';
@@ -26,29 +26,25 @@ import { StillCalledInstances } from './attempt/still-called.ts';
 import { TrackedCall } from './attempt/tracked-call.ts';
 import type { TrafficMeter } from './attempt/traffic-meter.ts';
 import { WaitingCalls } from './attempt/wait-queue.ts';
+import { InstanceLinks, type InstanceLinksOptions } from './instance-links.ts';
 import { ProbeBudget } from './load/load-meter.ts';
 import { LoadProbes } from './load/load-probes.ts';
 import { type OpenProbeConnection, openProbeConnection } from './load/probe-connection.ts';
-import {
-  Balancer,
-  type ChoiceOptions,
-  type Explanation,
-  type Scheme,
-  type TargetChoice,
-} from './pick/balancer.ts';
+import { Balancer, type ChoiceOptions, type TargetChoice } from './pick/balancer.ts';
+import type { Explanation } from './pick/explanation.ts';
 import type { AttemptResult } from './pick/outlier-detection.ts';
+import type { Scheme } from './pick/scheme.ts';
 import type { Target } from './pick/target.ts';
 import { readLane } from './route/lane-headers.ts';
 import { Operations, type RequestKind } from './route/operation.ts';
 import type { Route, RoutedRequest } from './route/route.ts';
 import { Router } from './route/router.ts';
+import { SourceRefresh } from './source-refresh.ts';
 
 /** An error message lists at most this many instances or names. */
 const LISTED_MAX = 20;
-/** After a refresh, the source counts as up to date for this long, unless the source changes or another instance is ejected. */
-const FRESH_MS = 1_000;
 
-export type ServicePoolOptions = InstanceConnectionOptions & {
+export type ServicePoolOptions = InstanceLinksOptions & {
   /** Replaces the lanes and rules of `setRouting`. */
   readonly route?: Route;
   /** The caller's zone, whose instances it prefers while they have capacity. */
@@ -62,8 +58,6 @@ export type ServicePoolOptions = InstanceConnectionOptions & {
   readonly refresh?: (done: () => void) => boolean;
   /** Lets a call that has reached nobody wait for an instance that is starting or may be restarting. */
   readonly waits?: boolean;
-  /** Returns the check of a local instance's server, if it can have one. It lasts as long as the instance's registration. */
-  readonly checkServer?: (instance: KnownInstance) => ServerCheck | undefined;
   /** Counts the attempts for a report to the registry. */
   readonly meter?: TrafficMeter | undefined;
   /** Replaces the connections for load probes. */
@@ -99,15 +93,9 @@ export class ServicePool extends Dispatcher implements Upstream {
   readonly #stillCalled: StillCalledInstances;
   readonly #operations = new Operations();
   readonly #probes: LoadProbes;
-  /** The connection pools, by instance identity. */
-  readonly #connections = new Map<string, Connections>();
-  /** The checks of the instances that have been called. */
-  readonly #checks = new Map<Target, ServerCheck | undefined>();
-  readonly #protocolGuess = { isHttp2: false };
+  readonly #links: InstanceLinks;
   readonly #off: Off;
-  /** The calls that wait for a refresh. The list is `undefined` while no refresh is running. */
-  #waiting: (() => void)[] | undefined;
-  #freshUntilMs = 0;
+  readonly #refresh: SourceRefresh;
   readonly #prng: Chance;
   #routing: Omit<Routing, 'service'> | undefined;
   #revokedLogins: ReadonlySet<string | undefined> = new Set();
@@ -129,6 +117,8 @@ export class ServicePool extends Dispatcher implements Upstream {
     this.#source = source;
     this.#options = options;
     this.#balancer = new Balancer({ clock, prng, zone });
+    this.#refresh = new SourceRefresh(clock, (done) => options.refresh?.(done) === true);
+    this.#links = new InstanceLinks(options, (target) => !this.#isClosed && this.#balancer.has(target));
     this.meter = options.meter;
     this.#stillCalled = new StillCalledInstances(clock, () => this.#balancer.hasAlternativeToDraining());
     if (this.meter) {
@@ -329,22 +319,8 @@ export class ServicePool extends Dispatcher implements Upstream {
    * without calling `resume`, if the source is up to date or cannot be refreshed.
    */
   refresh(resume?: () => void): boolean {
-    if (this.#isClosed) return false;
-    if (!this.#waiting) {
-      if (this.clock.nowMs() < this.#freshUntilMs || !this.#options.refresh?.(this.#onRefreshed))
-        return false;
-      this.#waiting = [];
-    }
-    if (resume) this.#waiting.push(resume);
-    return true;
+    return !this.#isClosed && this.#refresh.start(resume);
   }
-
-  readonly #onRefreshed = (): void => {
-    const waiting = this.#waiting ?? [];
-    this.#waiting = undefined;
-    this.#freshUntilMs = this.clock.nowMs() + FRESH_MS;
-    for (const resume of waiting) resume();
-  };
 
   explain(): Explanation {
     const { instances, last } = this.#balancer.explain();
@@ -373,41 +349,18 @@ export class ServicePool extends Dispatcher implements Upstream {
   record(target: Target, result: AttemptResult, nowMs?: number): void {
     const ejectedUntilMs = target.ejection.untilMs;
     this.#balancer.record(target, result, nowMs);
-    if (target.ejection.untilMs > ejectedUntilMs) this.#freshUntilMs = 0;
+    if (target.ejection.untilMs > ejectedUntilMs) this.#refresh.doubt();
     if (result.status === 'refused') this.#source.reportConnectionRefused?.(target.instance);
   }
 
   getServerCheck(target: Target): ServerCheck | undefined {
-    // An expired instance confirms to the source instead.
-    if (target.isRemote || target.instance.suspect || !this.#isCurrent(target)) return undefined;
-    if (!this.#checks.has(target)) this.#checks.set(target, this.#options.checkServer?.(target.instance));
-    return this.#checks.get(target);
-  }
-
-  #isCurrent(target: Target): boolean {
-    return !this.#isClosed && this.#balancer.has(target);
-  }
-
-  #dropCheck(target: Target): void {
-    this.#checks.get(target)?.release();
-    this.#checks.delete(target);
+    return this.#links.getServerCheck(target);
   }
 
   getConnections(target: Target): Connections {
-    const { instance, identity } = target;
-    const known = this.#connections.get(identity);
-    if (known && known.url === instance.url) {
-      known.refreshTls();
-      return known;
-    }
-
-    this.#disconnect(identity);
+    const known = this.#links.findConnections(target);
     try {
-      const opened = new Connections(instance, this.#options, this.#protocolGuess);
-      // A retry may come after `close` or a removal, and nothing would give up its share of the connections later.
-      if (!this.#isCurrent(target)) opened.close();
-      else this.#connections.set(identity, opened);
-      return opened;
+      return known ?? this.#links.connect(target);
     } catch (error) {
       this.record(target, { status: 'unreachable', sinceMs: this.clock.nowMs() });
       this.meter?.record(target, 'other', 'unreachable');
@@ -424,8 +377,7 @@ export class ServicePool extends Dispatcher implements Upstream {
     this.#off();
     this.connectTimer.close();
     this.closed.emit();
-    for (const identity of this.#connections.keys()) this.#disconnect(identity);
-    for (const target of this.#checks.keys()) this.#dropCheck(target);
+    this.#links.close();
     await this.#source.close();
   }
 
@@ -440,13 +392,12 @@ export class ServicePool extends Dispatcher implements Upstream {
     // Calls that wait for a probe go on when it is forgotten, so the balancer must have all changes by now.
     const idle = [...present.filter(isIdle), ...removed.map(({ instance }) => instance)];
     for (const identity of idle.map(instanceIdentity)) {
-      this.#disconnect(identity);
+      this.#links.disconnect(identity);
       this.#probes.forget(identity);
     }
 
     this.#reportStillCalled(present);
-    this.#freshUntilMs = 0;
-    for (const resume of this.#waiting?.splice(0) ?? []) resume();
+    this.#refresh.noteChange();
   }
 
   /** Whether a draining instance stays in use depends on the others, so this comes after all changes. */
@@ -459,9 +410,9 @@ export class ServicePool extends Dispatcher implements Upstream {
   #setInstance(instance: KnownInstance): void {
     const target = this.#balancer.get(instanceIdentity(instance));
     const before = target?.instance;
-    if (target && !isSameRegistration(target.instance, instance)) this.#dropCheck(target);
+    if (target && !isSameRegistration(target.instance, instance)) this.#links.dropCheck(target);
     // A server that shuts down must not wait for the connection of its check.
-    else if (target && isIdle(instance)) this.#checks.get(target)?.release();
+    else if (target && isIdle(instance)) this.#links.releaseCheck(target);
     this.protocols.update(before, instance);
     this.#balancer.set(instance);
     this.waitQueue.setInstance(instance, before);
@@ -476,7 +427,7 @@ export class ServicePool extends Dispatcher implements Upstream {
     const identity = instanceIdentity(removal.instance);
     const target = this.#balancer.get(identity);
     if (target) this.#stillCalled.delete(target);
-    if (target) this.#dropCheck(target);
+    if (target) this.#links.dropCheck(target);
     this.protocols.update(target?.instance, undefined);
     this.#balancer.delete(identity);
     this.waitQueue.removeInstance(removal);
@@ -491,11 +442,6 @@ export class ServicePool extends Dispatcher implements Upstream {
       return `${instance.id}: ${isOutside ? `outside the route to ${subset.name}` : why}`;
     });
     return `no instance of ${this.#name} ${size > 0 ? `can be called (${formatList(reasons, size)})` : 'is registered'}`;
-  }
-
-  #disconnect(identity: string): void {
-    this.#connections.get(identity)?.close();
-    this.#connections.delete(identity);
   }
 }
 

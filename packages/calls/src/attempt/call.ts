@@ -1,10 +1,10 @@
 import { AsyncResource } from 'node:async_hooks';
 import { assert } from '@muster/base';
-import type { Instance } from '@muster/contract';
 import { getErrorCode, MusterError, type Off, toMusterError } from '@muster/contract/client';
 import { isServing, type Subset } from '@muster/services';
-import { type Balancer, type ChoiceOptions, fitsScheme, type Scheme } from '../pick/balancer.ts';
+import type { Balancer, ChoiceOptions } from '../pick/balancer.ts';
 import { REMOTE_TRIES } from '../pick/failover.ts';
+import { fitsScheme, type Scheme } from '../pick/scheme.ts';
 import type { Target } from '../pick/target.ts';
 import { joinBasePath } from '../route/base-path.ts';
 import { buildLaneHeaders, readLane, type TraceContext } from '../route/lane-headers.ts';
@@ -15,6 +15,7 @@ import type { Visit } from '../route/visit.ts';
 import type { HandlerHeaders } from '../transport/headers.ts';
 import type { AnsweredRequests, RequestOutline } from './answered-requests.ts';
 import { Attempt } from './attempt.ts';
+import type { CallSpan } from './call-span.ts';
 import type { CallClock, ConnectTimer, ConnectWait } from './connect-timer.ts';
 import type { Connections } from './connections.ts';
 import type { Decoding } from './decompression-errors.ts';
@@ -56,23 +57,6 @@ export type Upstream = Pick<Balancer, 'record' | 'recordHead'> & {
   getServerCheck(target: Target): ServerCheck | undefined;
   /** See `ServicePool.refresh`. */
   refresh(resume?: () => void): boolean;
-};
-
-/** A span observes a call, from the wait for the instances through all attempts to the end of the response. */
-export type CallSpan = {
-  /** These headers, with lowercase names, make the span the parent of the instance's spans. */
-  readonly headers: Readonly<Record<string, string>>;
-  /** Records the start of an attempt. */
-  tried(instance: Instance): void;
-  /** Names the instance that gets the request. If several attempts are connecting, that need not be the instance that was tried last. */
-  goesTo(instance: Instance): void;
-  /** Records an attempt that has failed without a response. */
-  attemptFailed(instance: Instance, error: unknown): void;
-  answered(status: number): void;
-  /** Ends the span, with an error if the call's outcome is one. Calling `end` again has no effect. */
-  end(error?: unknown): void;
-  /** Runs `dispatch` hidden from any instrumentation of undici, which would add a second `traceparent` header and so make both invalid. */
-  suppress(dispatch: () => void): void;
 };
 
 const NONE = [] as const;

@@ -12,11 +12,14 @@ import {
   type Subset,
 } from '@muster/services';
 import type { RequestKind } from '../route/operation.ts';
+import { type Explanation, explainAvoidance, explainTarget } from './explanation.ts';
 import { listStandIns, orderForRetry, RecoveryCalls } from './failover.ts';
 import { FailureLog } from './failure-log.ts';
 import { pickLeastLoaded } from './least-loaded.ts';
 import { type AttemptResult, ERROR_RATE, isConnectFailure } from './outlier-detection.ts';
-import { PrioritySet } from './priority-set.ts';
+import { PriorityLevels } from './priority-levels.ts';
+import type { PrioritySet } from './priority-set.ts';
+import type { Scheme } from './scheme.ts';
 import { Target } from './target.ts';
 import type { Accepts, WeightedSet } from './weighted-set.ts';
 
@@ -26,20 +29,6 @@ type BalancerOptions = {
   /** The zone of this client. */
   readonly zone?: string | undefined;
 };
-
-/** The instance URLs that fit each scheme of a request. A request over `http` may also go to an instance with an `https` URL. */
-const URLS_FOR = {
-  http: /^https?:/i,
-  https: /^https:/i,
-  grpc: /^(?:grpcs?|h2c):/i,
-  // Bytes that a proxy has not read as HTTP have passed none of its checks, but these instances might take them for a request.
-  tcp: /^(?!(?:http|ws|grpc|h2c):)/i,
-} as const;
-export type Scheme = keyof typeof URLS_FOR;
-
-/** A remote instance may have the URL of an edge proxy, which takes gRPC too. */
-export const fitsScheme = ({ url = '', cluster }: KnownInstance, scheme: Scheme): boolean =>
-  URLS_FOR[scheme].test(url) || (cluster !== undefined && scheme === 'grpc' && URLS_FOR.http.test(url));
 
 export type ChoiceOptions = {
   /** An instance whose URL does not fit the scheme is chosen only as a last resort, so that the call's error can name the mismatch. */
@@ -68,36 +57,12 @@ const REWEIGH_MS = 100;
 /** The weight of one latency in the average of the service. */
 const LATENCY_WEIGHT = 0.1;
 
-/** An instance is reported as slow if its latest calls all took this much longer than the average of its service. */
-const SLOW = { times: 4, plusMs: 50 } as const;
-
 /** Two errors would make a caller avoid an instance that is trying a new configuration. So few prove nothing, and the configuration would pass. */
 const TRIAL_ERRORS = 20;
-
-/** The priority levels for each scheme. `seen` is the value of `Balancer.#changes` when the levels were last updated. */
-type Levels = Map<Scheme | undefined, { readonly priorities: PrioritySet; readonly seen: number }>;
 
 const BEFORE_DRAINING = PRIORITIES.slice(0, PRIORITIES.indexOf('draining'));
 
 const IN_LANES: Subset = { name: 'lanes', includes: ({ lane }) => lane !== undefined };
-
-/** Explains why each instance does or does not get requests. */
-export type Explanation = {
-  readonly instances: readonly {
-    readonly instance: KnownInstance;
-    /** Whether the next request outside the lanes may go to this instance. */
-    readonly called: boolean;
-    readonly why: string;
-    /** The number of unfinished requests from this client to the instance. */
-    readonly inFlight: number;
-    /** The moving average of the time until the headers of successful responses, as measured by this client. */
-    readonly latencyMs: number | undefined;
-  }[];
-  /** The instance that was chosen last, and why. `route` names the lane or the route that the request took, if any. */
-  readonly last:
-    | { readonly instance: KnownInstance; readonly why: string; readonly route?: string }
-    | undefined;
-};
 
 /**
  * The third stage of a call picks the instance. The balancer draws two instances by weight, and takes the instance that is expected to
@@ -112,10 +77,7 @@ export class Balancer {
   readonly #recoveryCalls = new RecoveryCalls();
   /** The headers of a response tell nothing about its body, so each of the two has its own log. */
   readonly #failures = { head: new FailureLog(), body: new FailureLog() };
-  readonly #levels = new WeakMap<Subset, Levels>();
-  /** The targets of the latest changes. Priority levels apply these changes only when a request needs them, so unused levels cost nothing. */
-  readonly #log: Target[] = [];
-  #changes = 0;
+  readonly #levels: PriorityLevels;
   /** The scheme and the subset of the last request, which `explain` describes. */
   #scheme: Scheme | undefined;
   #subset = ORDINARY;
@@ -129,6 +91,7 @@ export class Balancer {
 
   constructor(options: BalancerOptions) {
     this.#options = options;
+    this.#levels = new PriorityLevels(this.#targets, options.zone);
   }
 
   /** The number of instances, whether or not they can be called. */
@@ -160,7 +123,7 @@ export class Balancer {
 
     if (!known) this.#markTrial(target);
     this.#weigh(target);
-    this.#logChange(target);
+    this.#levels.logChange(target);
   }
 
   /** Names the instances that are trying a new configuration. */
@@ -182,7 +145,7 @@ export class Balancer {
     this.#byHash.delete(target.hash);
     this.#remote.delete(target);
     this.#warming.delete(target);
-    this.#logChange(target);
+    this.#levels.logChange(target);
   }
 
   /** Returns `undefined` if no instance can be called, even as a last resort. */
@@ -362,7 +325,7 @@ export class Balancer {
     const hasEjectionChanged = target.record(result, nowMs, isOwn);
     if (!hasEjectionChanged) return;
 
-    this.#logChange(target);
+    this.#levels.logChange(target);
     // In a common outage, an instance on trial must not be the only one that is left.
     if (this.#onTrial.size > 0 && target.ejection.count === 1 && !target.isOnTrial)
       for (const other of this.#targets.values()) other.spareErrors = 0;
@@ -378,7 +341,7 @@ export class Balancer {
   #recordBehindSameProxy(target: Target, result: AttemptResult, nowMs: number): void {
     for (const other of this.#remote)
       if (other !== target && other.instance.url === target.instance.url && other.record(result, nowMs))
-        this.#logChange(other);
+        this.#levels.logChange(other);
   }
 
   /** Explains up to `limit` instances, sorted by service and id, with the suspects last. */
@@ -392,6 +355,14 @@ export class Balancer {
     const level =
       standIns.find((priority) => groups[priority].some((target) => !target.isDown(nowMs))) ?? first;
 
+    const { size, latencyMs } = this;
+    const service = {
+      size,
+      latencyMs,
+      scheme: this.#scheme,
+      zone: this.#options.zone,
+      warming: this.#warming,
+    };
     const targets: Target[] = [];
     for (const target of this.#targets.values()) {
       targets.push(target);
@@ -403,9 +374,7 @@ export class Balancer {
       instances: targets.map((target) => ({
         instance: target.instance,
         called: level !== undefined && ordinary.getPriority(target) === level,
-        why:
-          explainExclusion(target.instance) ??
-          this.#describe(target, findPriorities(target), nowMs) + describeExpiry(target.instance),
+        why: explainTarget(target, { ...service, priorities: findPriorities(target) }, nowMs),
         inFlight: target.load.inFlight,
         latencyMs: target.latency.averageMs,
       })),
@@ -420,21 +389,7 @@ export class Balancer {
   /** Says why an instance gets fewer calls than its weight asks for, if it does. Client errors alone stay below the default of `tolerated`. */
   explainAvoidance(target: Target, tolerated: number = ERROR_RATE.reliable): string | undefined {
     const nowMs = this.#options.clock.nowMs();
-    if (!this.has(target) || target.instance.status !== 'up' || target.isUnused(nowMs)) return undefined;
-    if (target.wasEjected) return `ejected after ${target.ejection.reason}`;
-    if (target.isStalled(nowMs)) return `called less while its ${target.load.inFlight} calls get no response`;
-
-    const errorRate = target.errorRate(nowMs);
-    if (errorRate > tolerated)
-      return `called less after errors in ${Math.round(errorRate * 100)} % of its recent calls`;
-
-    const latencyMs = target.latency.averageMs ?? 0;
-    const tookMs = Math.min(...target.latency.latestMs);
-    const usualMs = this.latencyMs;
-    const isSlow = usualMs > 0 && latencyMs > 2 * usualMs && tookMs > SLOW.times * usualMs + SLOW.plusMs;
-    return isSlow && target.latency.isMeasured && this.size > 1
-      ? `called less because it takes ${Math.round(tookMs)} ms`
-      : undefined;
+    return this.has(target) ? explainAvoidance(target, this, tolerated, nowMs) : undefined;
   }
 
   #weigh(target: Target): void {
@@ -455,49 +410,20 @@ export class Balancer {
     for (const target of this.#warming) {
       const { weight } = target;
       this.#weigh(target);
-      if (target.weight !== weight) this.#logChange(target);
+      if (target.weight !== weight) this.#levels.logChange(target);
     }
-  }
-
-  /** Logs a change. The log keeps as many changes as there are instances, because levels that have missed more are quicker to build again. */
-  #logChange(target: Target): void {
-    this.#changes++;
-    this.#log.push(target);
-    if (this.#log.length > 2 * this.size) this.#log.splice(0, this.#log.length - this.size);
   }
 
   #getPriorities(subset: Subset, scheme: Scheme | undefined, nowMs: number): PrioritySet {
     if (nowMs >= this.#reweighAtMs) this.#reweigh();
 
-    const priorities = this.#updatePriorities(subset, scheme, nowMs);
+    const priorities = this.#levels.get(subset, scheme, nowMs);
     priorities.settle(nowMs);
     if (!scheme || priorities.hasLocal) return priorities;
 
     const all = this.#getPriorities(subset, undefined, nowMs);
     // A remote instance whose URL fits the scheme is no reason to leave the cluster, unless the request must be encrypted.
     return !priorities.first || (all.hasLocal && scheme !== 'https') ? all : priorities;
-  }
-
-  /** Applies the changes that a subset's priority levels have missed. If the log no longer has them all, the levels are built again. */
-  #updatePriorities(subset: Subset, scheme: Scheme | undefined, nowMs: number): PrioritySet {
-    const levels: Levels = this.#levels.get(subset) ?? new Map();
-    const known = levels.get(scheme);
-    if (known?.seen === this.#changes) return known.priorities;
-
-    const missed = this.#changes - (known?.seen ?? 0);
-    const canCatchUp = known !== undefined && missed <= this.#log.length;
-    const priorities = canCatchUp ? known.priorities : new PrioritySet(this.#options.zone);
-    const changed = canCatchUp ? this.#log.slice(-missed) : this.#targets.values();
-    for (const target of changed) {
-      const { instance } = target;
-      priorities.delete(target);
-      const fits = !scheme || fitsScheme(instance, scheme);
-      if (fits && this.has(target) && subset.includes(instance)) priorities.add(target, nowMs);
-    }
-
-    levels.set(scheme, { priorities, seen: this.#changes });
-    this.#levels.set(subset, levels);
-    return priorities;
   }
 
   /** A retry prefers an instance that neither fails nor is stalled. Among equal instances, it prefers the request's own subset. */
@@ -555,37 +481,6 @@ export class Balancer {
     if (picked) this.last = picked;
     return picked?.target;
   }
-
-  #describe(target: Target, priorities: PrioritySet, nowMs: number): string {
-    const priority = priorities.getPriority(target);
-    if (!priority) return `its url does not fit a request over ${this.#scheme}`;
-    const ejectionReason = `${target.ejection.reason}, for ${Math.ceil((target.ejection.untilMs - nowMs) / 1000)} s more`;
-    if (priority === 'unconfirmed') return 'not called until it confirms that it is still at its address';
-    if (priority.endsWith('failing')) return `left out after ${ejectionReason}`;
-    if (priority !== 'serving' && priority !== 'remote') return `${priority}: called when no other is left`;
-    if (target.isEjected(nowMs)) return `called less after ${ejectionReason}: half are left out already`;
-
-    const avoidance = !target.wasEjected && this.explainAvoidance(target, ERROR_RATE.tolerated);
-    if (avoidance) return avoidance;
-    if (target.isRemote)
-      return `serving in the cluster ${target.instance.cluster}, as a fallback for the local ones`;
-    if (this.#warming.has(target))
-      return `warming up, with ${Math.round((100 * target.weight) / target.instance.weight)} % of its weight`;
-
-    const { zone } = this.#options;
-    if (!priorities.locality) return 'serving';
-    const percent = Math.round(priorities.locality.localRatio * 100);
-    return target.instance.zone === zone
-      ? `serving, in the local zone, which gets ${percent} % of the calls`
-      : `serving, in another zone: those get ${100 - percent} % of the calls`;
-  }
-}
-
-function describeExpiry({ suspect, trusted }: KnownInstance): string {
-  if (!suspect) return '';
-  const kept =
-    '; it expired in the registry with most of its service, and is kept as a suspect while it answers';
-  return trusted ? kept : '; it has expired in the registry';
 }
 
 const describePriority = (priority: Priority) => (priority === 'serving' ? '' : `, all of them ${priority}`);
