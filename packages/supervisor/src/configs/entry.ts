@@ -18,7 +18,8 @@ export class ConfigEntry {
 
   readonly #loop: MainLoop;
   #subscription: ConfigSubscription | undefined;
-  readonly #answers = new WeakMap<EntryValue, ConfigAnswer>();
+  /** The last answers for the value to use, and for the latest that was heard. */
+  readonly #answers = new Map<EntryValue, ConfigAnswer>();
   /** The latest offer or value to take. */
   #heard: EntryValue | undefined;
   #isUncounted = false;
@@ -123,6 +124,8 @@ export class ConfigEntry {
     const { text } = value;
     const { nowMs } = this.#loop;
     this.#heard = value;
+    for (const known of this.#answers.keys())
+      if (known !== value && known !== this.wanted) this.#answers.delete(known);
     if (text !== this.wanted?.text && nowMs > this.gatheredAtMs) this.#newsAtMs = nowMs;
     if (text !== this.wanted?.text) this.refusal = undefined;
     this.#loop.wake();
