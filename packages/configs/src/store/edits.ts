@@ -113,10 +113,10 @@ function toMistake(file: ConfigFile, error: unknown): Mistake {
   const place = { ...toLayerId(getLayerOfFile(file)), ...omitUndefined({ file: file.file }) };
   if (error instanceof KvError && error.code === 'UNPROCESSABLE')
     throw new KvError(error.code, { detail: describeMistake({ ...place, cause: `${error.detail}` }) });
-  if (!(error instanceof ConfigTextError || error instanceof EncodingError)) throw error;
+  if (error instanceof EncodingError) return { ...place, cause: error.message };
+  if (!(error instanceof ConfigTextError)) throw error;
 
-  const line = error instanceof ConfigTextError ? error.line : undefined;
-  return { ...place, ...omitUndefined({ line }), cause: error.message.replace(/^line \d+: /, '') };
+  return { ...place, ...omitUndefined({ line: error.line }), cause: error.problem };
 }
 
 function describeMistake({ name = '', ns = DEFAULT_NAMESPACE, lane, file, line, cause }: Mistake): string {

@@ -35,7 +35,7 @@ export async function checkDraft(
     const loadedStacks = stacks.map((stack) => stack.map((version) => layers.get(version) as StackedLayer));
     await worker.run(call, 'checkStacks', loadedStacks).catch((error) => {
       if (!(error instanceof ConfigTextError)) throw error;
-      const detail = versions.some(({ secret }) => secret) ? error.namelessMessage : error.message;
+      const detail = versions.some(({ secret }) => secret) ? error.omitNames().message : error.message;
       throw new KvError('BAD_REQUEST', { detail });
     });
   }

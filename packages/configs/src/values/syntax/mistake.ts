@@ -13,22 +13,28 @@ const REPEATED_NAME = /(?<=the name )".*"(?= is repeated)/;
 export class ConfigTextError extends Error {
   /** The line of the text, counted from 1. The message begins with it. */
   readonly line: number | undefined;
-  /** The message for a secret, whose names may be secrets too. */
-  readonly namelessMessage: string;
+  /** The rest of the message. */
+  readonly problem: string;
+  /** The problem as it is told of a secret, whose names may be secrets too. */
+  readonly namelessProblem: string;
 
   constructor(cause: string, line?: number) {
-    const marked = line === undefined ? cause : `line ${line}: ${cause}`;
-    super(marked.replace(MARKED_NAME, '$1'));
-    this.namelessMessage = marked.replace(MARKED_NAME, HIDDEN_NAME).replace(REPEATED_NAME, HIDDEN_NAME);
+    const problem = cause.replace(MARKED_NAME, '$1');
+    super(line === undefined ? problem : `line ${line}: ${problem}`);
     this.name = 'ConfigTextError';
     this.line = line;
+    this.problem = problem;
+    this.namelessProblem = cause.replace(MARKED_NAME, HIDDEN_NAME).replace(REPEATED_NAME, HIDDEN_NAME);
+  }
+
+  omitNames(): ConfigTextError {
+    return new ConfigTextError(this.namelessProblem, this.line);
   }
 }
 
 /** Returns a mistake without its names, and any other error as it is. */
 export function hideNames(error: unknown): unknown {
-  if (!(error instanceof ConfigTextError)) return error;
-  return Object.assign(new ConfigTextError(error.namelessMessage), { line: error.line });
+  return error instanceof ConfigTextError ? error.omitNames() : error;
 }
 
 /** Marks a part of a mistake's cause that comes from the text. */
