@@ -3,20 +3,20 @@ import type { ConfigLayer, ConfigRollout, ConfigRolloutPatch } from '@muster/con
 import { dropByteOrderMark, KvError, unless } from '@muster/contract';
 import type { EtcdCallOptions } from '@muster/kv';
 import { type Registry, ServerSession } from '@muster/registry';
+import { CopyKeeper } from './copies/keeper.ts';
 import { Encryption } from './encryption/encryption.ts';
 import { Harm } from './harm/harm.ts';
 import type { TrialEvaluator } from './harm/trial.ts';
-import { PlainKeyKeeper } from './plain-keys/plain-keys.ts';
 import { Following } from './readers/following.ts';
 import { Readers } from './readers/readers.ts';
 import { RegisteredInstances } from './readers/registered.ts';
+import { ReturningReaders } from './readers/returning.ts';
 import { type ReadVersion, SecretReads } from './readers/secret-reads.ts';
 import { TableSource } from './readers/table-source.ts';
 import { DryRuns } from './rollouts/dry-runs.ts';
 import { Erasure } from './rollouts/erasure.ts';
 import { findHiding } from './rollouts/hiding.ts';
 import { type RolloutQuery, RolloutRequests, type WaitOptions } from './rollouts/requests.ts';
-import { ReturningReaders } from './rollouts/returning.ts';
 import { ConfigRollouts } from './rollouts/rollouts.ts';
 import { ConfigAccess } from './store/access.ts';
 import type { ApplyRequest } from './store/apply.ts';
@@ -84,7 +84,7 @@ export class Configs {
   /** Keeps all stored secrets under the newest key. */
   readonly encryption: Encryption;
   readonly #parts: StoreParts;
-  readonly #plainKeys: PlainKeyKeeper;
+  readonly #copies: CopyKeeper;
   readonly #queries: ConfigQueries;
   readonly #secretReads: SecretReads;
   readonly #commands: ConfigCommands;
@@ -116,8 +116,8 @@ export class Configs {
     const { table, values, writer, access } = this;
     this.#parts = { store, texts, table, values, writer, access, worker };
     this.encryption = new Encryption(this.#parts, registry.secretKeys);
-    this.#plainKeys = new PlainKeyKeeper(this.#parts, (name, error) => this.readers.endWaiting(name, error));
-    this.#queries = new ConfigQueries(this.#parts, this.#plainKeys);
+    this.#copies = new CopyKeeper(this.#parts, (name, error) => this.readers.endWaiting(name, error));
+    this.#queries = new ConfigQueries(this.#parts, this.#copies);
 
     this.#returning = new ReturningReaders(store.clock, table);
     const source = new TableSource(this.#parts);
@@ -140,7 +140,7 @@ export class Configs {
       secretReads: this.#secretReads,
     });
 
-    this.#commands = new ConfigCommands(this.#parts, this.#plainKeys, {
+    this.#commands = new ConfigCommands(this.#parts, this.#copies, {
       identify,
       findAhead: (ids) => this.following.findAhead(ids),
     });
@@ -163,7 +163,7 @@ export class Configs {
     onAbort(signal, () => this.readers.close());
     this.#rollouts.drive(isElected, signal);
     this.table.follow(signal);
-    this.#plainKeys.follow(signal);
+    this.#copies.follow(signal);
     void maintain(this.#parts, signal);
     void this.encryption.run(isElected, signal);
   }
@@ -176,7 +176,7 @@ export class Configs {
   /** Call this for each new connection to a remote cluster. Nothing else shows that etcd has been replaced meanwhile. */
   reconnected(): void {
     this.table.reload();
-    this.#plainKeys.reload();
+    this.#copies.reload();
   }
 
   /**

@@ -1,5 +1,5 @@
 export { type ChangeOptions, Configs } from './configs.ts';
-export { guardCopies } from './plain-keys/write-guard.ts';
+export { guardCopies } from './copies/write-guard.ts';
 export { createVersionTag, namesVersion } from './readers/etags.ts';
 export type { Follower, FollowRequest } from './readers/follower.ts';
 export { type Departure, FIELDS_MAX, type Instruction } from './readers/subscription.ts';

@@ -12,6 +12,7 @@ export { auditAdministration } from './events/administration.ts';
 export { type AuditOptions, auditWrites } from './events/audit.ts';
 export type { Receiver, WebhookDelivery } from './events/webhook.ts';
 export { type Absence, Absences, POLLING_MS } from './presence/absences.ts';
+export { AbsentMembers, SILENCE_MS } from './presence/absent-members.ts';
 export { ExpectedClients } from './presence/expected-clients.ts';
 export { describeUnknown } from './presence/gaps.ts';
 export { listKeys, Reflector, type StorePosition } from './reflector/reflector.ts';

@@ -74,8 +74,8 @@ export const CONFIG_BUGS = [
   bug(
     'returning-readers-are-overlooked',
     'confirmed',
-    'rollouts/returning.ts',
-    'return this.#clock.nowMs() < this.#untilMs;',
+    'readers/returning.ts',
+    'return this.#readers.areExpected;',
     'return false;',
   ),
   bug(

@@ -2,9 +2,15 @@
 import type { ClientId } from '@muster/admission';
 import { type Clock, type Steps, waitAtMost } from '@muster/base';
 import { CALLER_RETURN_MS, KvError } from '@muster/contract';
-import { describeUnknown, type PeerQueries } from '@muster/registry';
+import {
+  type Absence,
+  Absences,
+  AbsentMembers,
+  describeUnknown,
+  type PeerQueries,
+  POLLING_MS,
+} from '@muster/registry';
 import { type LayerSelection, toLayerKey } from '../store/layer-id.ts';
-import { AbsentMembers } from './absent-members.ts';
 import { assessReader, isRejection } from './desired-state.ts';
 import type { ReaderFacts } from './facts.ts';
 import { groupReaders, type Presence, type ReaderAssessment } from './groups.ts';
@@ -38,8 +44,6 @@ const READER_LIMITS = {
   valueChars: 512 * 1024 * 1024,
 } as const;
 
-/** An HTTP reader counts as connected for this long after a response. */
-const RESTING_MS = 10_000;
 /** A rollout takes a trial reader that no server knows for one that has crashed, so it must see that one has left in order. */
 const TRIAL_MEMORY_MS = 60_000;
 /** An absent reader whose instance stays registered is remembered for this long. */
@@ -57,8 +61,6 @@ type ReadersOptions = {
   isReconnecting(): boolean;
 };
 
-type Absence = { readonly departure: Departure; readonly sinceMs: number };
-
 export class Readers {
   readonly #options: ReadersOptions;
   readonly #query;
@@ -67,16 +69,20 @@ export class Readers {
   readonly #topicsByName = new Map<string, Set<Topic>>();
   /** The subscriptions of each reader to each selection, on its latest connection. */
   readonly #byReader = new Map<string, ReaderSubscription[]>();
-  /** The readers whose subscriptions have ended, oldest first. */
-  readonly #absent = new Map<ReaderSubscription, Absence>();
-  /** The subscriptions whose readers have since come by another connection. */
-  readonly #superseded = new WeakSet<ReaderSubscription>();
+  /** The readers whose subscriptions have ended. */
+  readonly #absent: Absences<ReaderSubscription, Departure>;
   #open = 0;
   /** An estimate of the characters that the topics hold, with the number of topics that may be added before the next. */
   #usage = { chars: 0, topicsUntilCount: 0 };
 
   constructor(options: ReadersOptions) {
     this.#options = options;
+    this.#absent = new Absences(options.clock, {
+      memoryMs: INSTANCE_MEMORY_MS,
+      countMax: READER_LIMITS.absent,
+      onForget: (subscription) => this.#remove(subscription),
+    });
+
     const report = (questions: readonly PeerQuestion[]) => this.#answerPeer(questions);
     this.#query = options.peerQueries.add({ name: 'configReaders', questionsMax: 8, report });
 
@@ -101,7 +107,7 @@ export class Readers {
     options: SubscriptionOptions,
     listener: SubscriptionListener,
   ): ReaderSubscription {
-    this.#forgetAbsent();
+    this.#absent.sweep();
     if (this.#open >= READER_LIMITS.subscriptions) {
       const detail = `this server has ${this.#open} subscriptions to configurations, which is the limit`;
       throw new KvError('RATE_LIMITED', { detail });
@@ -177,9 +183,7 @@ export class Readers {
 
   /** Returns `undefined` for a subscription whose reader has since come by another connection. */
   #locate(subscription: ReaderSubscription, nowMs: number): Presence | undefined {
-    return this.#superseded.has(subscription)
-      ? undefined
-      : findPresence(this.#absent.get(subscription), nowMs);
+    return subscription.isSuperseded ? undefined : findPresence(this.#absent.get(subscription), nowMs);
   }
 
   #addTopic(selection: LayerSelection): Topic {
@@ -214,7 +218,7 @@ export class Readers {
     for (const earlier of this.#byReader.get(key) ?? []) {
       if (this.#absent.has(earlier)) this.#remove(earlier);
       else if (earlier.reader?.connection === subscription.reader?.connection) siblings.push(earlier);
-      else this.#superseded.add(earlier);
+      else earlier.isSuperseded = true;
     }
     this.#byReader.set(key, siblings);
   }
@@ -225,8 +229,8 @@ export class Readers {
     const isLast = siblings?.length === 1 && siblings[0] === subscription;
     if (!isLast) return this.#remove(subscription);
 
-    this.#absent.set(subscription, { departure, sinceMs: this.#options.clock.nowMs() });
-    this.#forgetAbsent();
+    this.#absent.add(subscription, departure);
+    this.#absent.sweep();
   };
 
   #remove(subscription: ReaderSubscription): void {
@@ -245,14 +249,6 @@ export class Readers {
     for (const name of topic.selection.names) {
       const topics = this.#topicsByName.get(name);
       if (topics?.delete(topic) && topics.size === 0) this.#topicsByName.delete(name);
-    }
-  }
-
-  #forgetAbsent(): void {
-    const nowMs = this.#options.clock.nowMs();
-    for (const [subscription, { sinceMs }] of this.#absent) {
-      if (this.#absent.size <= READER_LIMITS.absent && nowMs - sinceMs < INSTANCE_MEMORY_MS) break;
-      this.#remove(subscription);
     }
   }
 
@@ -323,15 +319,18 @@ export class Readers {
       for (const topic of this.#topicsByName.get(layer.name) ?? [])
         if (topic.layers.has(toLayerKey(layer))) topics.add(topic);
 
-    this.#forgetAbsent();
-    const absent = [...this.#absent].filter(([{ topic }]) => topics.has(topic));
+    this.#absent.sweep();
+    const absent = this.#absent.list().filter(([{ topic }]) => topics.has(topic));
     await Promise.all(absent.map(([subscription, absence]) => this.#forgetIfGone(subscription, absence)));
     return [...topics];
   }
 
-  async #forgetIfGone(subscription: ReaderSubscription, { departure, sinceMs }: Absence): Promise<void> {
+  async #forgetIfGone(
+    subscription: ReaderSubscription,
+    { detail: departure, sinceMs }: Absence<Departure>,
+  ): Promise<void> {
     const { clock, registered } = this.#options;
-    const returnMs = CALLER_RETURN_MS + (departure === 'resting' ? RESTING_MS : 0);
+    const returnMs = CALLER_RETURN_MS + (departure === 'resting' ? POLLING_MS : 0);
     const hasLeftTrial = departure === 'left' && subscription.state.take?.tag.isTrial;
     const memoryMs = hasLeftTrial ? TRIAL_MEMORY_MS : returnMs;
     if (clock.nowMs() - sinceMs < memoryMs) return;
@@ -346,10 +345,10 @@ export class Readers {
 const identifyReader = ({ reader, topic }: ReaderSubscription) =>
   `${reader?.id} ${identifySelection(topic.selection)}\n${reader?.login}`;
 
-function findPresence(absence: Absence | undefined, nowMs: number): Presence {
+function findPresence(absence: Absence<Departure> | undefined, nowMs: number): Presence {
   if (absence === undefined) return 'connected';
-  if (absence.departure === 'dropped') return 'lost';
-  return absence.departure === 'resting' && nowMs - absence.sinceMs >= RESTING_MS
-    ? 'lost'
-    : absence.departure;
+
+  const { detail: departure, sinceMs } = absence;
+  if (departure === 'dropped') return 'lost';
+  return departure === 'resting' && nowMs - sinceMs >= POLLING_MS ? 'lost' : departure;
 }

@@ -88,6 +88,8 @@ export class ReaderSubscription {
   lastReason: string | undefined;
   /** See `ReaderFacts.wasCutOff`. */
   wasCutOff = false;
+  /** Its reader has since come by another connection. */
+  isSuperseded = false;
   /** The renewals of a trial since the reader's last answer. */
   #unanswered = 0;
   /** It is one poll of an HTTP reader, which cannot answer before its next. */

@@ -3,8 +3,8 @@
  * begin again after a failover, so that readers get their full time to return and no two clocks have to agree.
  */
 
+import { SILENCE_MS } from '@muster/registry';
 import { type ChangeProgress, hashReader, isNamed, isOpen } from '../progress/progress.ts';
-import { SILENCE_MS } from '../readers/absent-members.ts';
 import type { ReaderFacts, ReaderList } from '../readers/facts.ts';
 import { hasLeft, isConcerned } from '../readers/status.ts';
 import { TRIAL_LEASE_MS } from '../readers/trial-leases.ts';

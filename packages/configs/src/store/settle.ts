@@ -217,7 +217,7 @@ function putHead(settled: LayerHead, { head: before, plain, ended, text }: Facts
   const key = toPlainKey(head.name);
   const keyRevision = plain?.modRevision ?? 0;
   const copies = head.current?.secret ? [remove(toSpan(configVersionsPrefix(head.name)))] : [];
-  // Somebody has written past the guard. `plain-keys/repair.ts` keeps that as a version before it restores the key.
+  // Somebody has written past the guard. `copies/repair.ts` keeps that as a version before it restores the key.
   const wouldLose = plain ? !(text && holdsText(plain.value, text)) : ifExists(before.current) && text;
   if (keyRevision !== head.keyRevision && wouldLose) return { ops: [putRecord(headKey, head), ...copies] };
 

@@ -33,8 +33,26 @@ export async function refuseLayersOverKeys(parts: StoreParts, draft: ChangeDraft
   throw new KvError('CONFLICT', { detail });
 }
 
+/** See `PlainKeys.propose`. */
+export async function proposeWithTakeover(
+  parts: StoreParts,
+  plan: () => Promise<ChangeDraft | undefined>,
+): Promise<void> {
+  const done = new Set<string>();
+  let takeover: ChangeDraft | undefined;
+  do {
+    await parts.writer.propose(async () => {
+      const draft = await plan();
+      if (draft) await refuseLayersOverKeys(parts, draft);
+      takeover = draft && (await draftTakeover(parts, draft, done));
+      return takeover ?? draft;
+    });
+    for (const { name } of takeover?.proposal.layers ?? []) done.add(name);
+  } while (takeover);
+}
+
 /** Drafts the versions that have to be written before `draft`, apart from those of the names that are `done`. */
-export async function draftTakeover(parts: StoreParts, draft: ChangeDraft, done: ReadonlySet<string>) {
+async function draftTakeover(parts: StoreParts, draft: ChangeDraft, done: ReadonlySet<string>) {
   const { table } = parts;
   const texts = mapDefaultTexts(draft);
   const secrets = new Set(draft.proposal.layers.flatMap(({ name, secret }) => (secret ? name : [])));

@@ -1,20 +1,19 @@
-/** Sees to it that a name is a configuration or a plain key, and never both. `write-guard.ts` does that for the writes of clients. */
+/** Watches the keys under `config/`: it has damaged copies restored, and the histories of an earlier release imported. */
 import { sleep, toSpan, Waiters } from '@muster/base';
-import { CONFIG_PREFIX, describePublishing, formatEpoch, isOnlyAdopted, KvError } from '@muster/contract';
+import { CONFIG_PREFIX, formatEpoch, KvError } from '@muster/contract';
 import type { KeyValue, WatchBatch } from '@muster/kv';
 import { Reflector, type StorePosition } from '@muster/registry';
 import { SCAN_LIMITS, scan } from '@muster/store-access';
 import { follow } from '../store/follow.ts';
-import { isDefaultLayer, toDefaultLayer, toLayerKey } from '../store/layer-id.ts';
+import { isDefaultLayer, toDefaultLayer } from '../store/layer-id.ts';
 import type { News } from '../store/live-records.ts';
-import { toPlainKey } from '../store/own-store.ts';
 import type { PlainKeys, StoreParts } from '../store/parts.ts';
-import { decodeRecord, ifExists, type LayerHead, toLiveKey } from '../store/records.ts';
 import type { ChangeDraft } from '../store/writer.ts';
 import { importHistories } from './import.ts';
 import { parseKeyName } from './key-names.ts';
+import { createPlainKeyError, filterPlainKeys, refusePlainKeys } from './plain-keys.ts';
 import { needsRepair, repairCopies } from './repair.ts';
-import { draftTakeover, refuseLayersOverKeys } from './takeover.ts';
+import { proposeWithTakeover, refuseLayersOverKeys } from './takeover.ts';
 
 /** A suspect key waits this long. During an upgrade, that lets a server of 1.0.0-rc.3 adopt a write that it has accepted. */
 const REVIEW_MS = 1000;
@@ -28,7 +27,7 @@ const UNKNOWN = -1;
 /** Tells the readers that wait for a name why they will get no value. */
 type OnPlainKey = (name: string, error: KvError) => void;
 
-export class PlainKeyKeeper implements PlainKeys {
+export class CopyKeeper implements PlainKeys {
   readonly #parts: StoreParts;
   readonly #onPlainKey: OnPlainKey;
   readonly #reflector: Reflector;
@@ -77,42 +76,16 @@ export class PlainKeyKeeper implements PlainKeys {
     }
   }
 
-  async refuseToRead(names: readonly string[]): Promise<void> {
-    const [name] = await this.#filterPlain(names);
-    if (name !== undefined) throw createPlainKeyError(name);
+  refuseToRead(names: readonly string[]): Promise<void> {
+    return refusePlainKeys(this.#parts, names);
   }
 
   check(draft: ChangeDraft): Promise<void> {
     return refuseLayersOverKeys(this.#parts, draft);
   }
 
-  async propose(plan: () => Promise<ChangeDraft | undefined>): Promise<void> {
-    const done = new Set<string>();
-    let takeover: ChangeDraft | undefined;
-    do {
-      await this.#parts.writer.propose(async () => {
-        const draft = await plan();
-        if (draft) await this.check(draft);
-        takeover = draft && (await draftTakeover(this.#parts, draft, done));
-        return takeover ?? draft;
-      });
-      for (const { name } of takeover?.proposal.layers ?? []) done.add(name);
-    } while (takeover);
-  }
-
-  /** A copy is written and deleted together with its head, so one read of both tells it from a plain key, whatever the table shows. */
-  async #filterPlain(names: readonly string[]): Promise<string[]> {
-    const found = await this.#parts.store.readAll(
-      names.flatMap((name) => [
-        { key: toPlainKey(name), keysOnly: true },
-        { key: toLiveKey('heads', toLayerKey(toDefaultLayer(name))) },
-      ]),
-    );
-    const hasCopy = ([kv]: readonly KeyValue[] = []) => {
-      const head = kv && decodeRecord<LayerHead>(kv.value);
-      return ifExists(head?.current) !== undefined && !isOnlyAdopted(head?.current, head);
-    };
-    return names.filter((_, at) => found[2 * at]?.length && !hasCopy(found[2 * at + 1]));
+  propose(plan: () => Promise<ChangeDraft | undefined>): Promise<void> {
+    return proposeWithTakeover(this.#parts, plan);
   }
 
   async #list(previous: StorePosition | undefined): Promise<StorePosition> {
@@ -208,12 +181,7 @@ export class PlainKeyKeeper implements PlainKeys {
   async #warnReaders(names: readonly string[]): Promise<void> {
     const { table } = this.#parts;
     const isAwaited = (name: string) => table.hasSubscribers(toDefaultLayer(name)) && !table.isConfig(name);
-    for (const name of await this.#filterPlain(names.filter(isAwaited)))
+    for (const name of await filterPlainKeys(this.#parts, names.filter(isAwaited)))
       this.#onPlainKey(name, createPlainKeyError(name));
   }
-}
-
-function createPlainKeyError(name: string): KvError {
-  const detail = `config/${name} is a plain key, and no configuration: ${describePublishing(name)}`;
-  return new KvError('INVALID_CONFIG', { detail });
 }

@@ -1,8 +1,8 @@
-/** Tells a member that is gone from one that has only missed a question. The readers of the first have had time to move. */
+/** Tells a member that is gone from one that has only missed a question. The clients of the first have had time to move. */
 import { type Clock, sleep } from '@muster/base';
 import { CALLER_RETURN_MS } from '@muster/contract';
 
-/** A member that is cut off ends its subscriptions, and its readers then need time to find another server. */
+/** A member that is cut off ends its subscriptions, and its clients then need time to find another server. */
 export const SILENCE_MS = CALLER_RETURN_MS + 2000;
 const PROBE_MS = 1000;
 
@@ -41,7 +41,7 @@ export class AbsentMembers {
     this.#closed.abort();
   }
 
-  /** Between two changes, a member could otherwise return, get readers and fail again unnoticed. */
+  /** Between two questions, a member could otherwise return, get clients and fail again unnoticed. */
   async #probeWhileAbsent(): Promise<void> {
     const { signal } = this.#closed;
 
