@@ -12,7 +12,7 @@ import { portsInARow } from '../../support/ports.ts';
 import { findEnvoy } from '../../support/python.ts';
 import { connect, OPERATIONS } from '../../tools/bench/cost/operations.ts';
 import { grpcLoad } from '../../tools/bench/h2load.ts';
-import { findSection, PAGE, PAGE } from '../../tools/bench/page.ts';
+import { findSection, PAGE } from '../../tools/bench/page.ts';
 import { HEADLINES } from '../../tools/bench/readme.ts';
 import { meets, table } from '../../tools/bench/report.ts';
 import { QUICK, ROWS, STAGES } from '../../tools/bench/scenarios.ts';
