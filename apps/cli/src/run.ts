@@ -1,7 +1,13 @@
 import { printableLines } from '@muster/base';
 import { isRefusal, KvError } from '@muster/contract';
 import { FieldError } from '@muster/services';
-import type { ConnectSpec, EtcdClient, FindLogin } from './client/connect.ts';
+import {
+  type ConnectSpec,
+  connectTo,
+  type EtcdClient,
+  type FindLogin,
+  readConnectSpec,
+} from './client/connect.ts';
 import { rootCommand } from './commands/root.ts';
 import type { Flags } from './flags/flag.ts';
 import { FORMATS, GLOBAL_FLAGS, type Globals, withEnvironment } from './flags/globals.ts';
@@ -13,8 +19,6 @@ import { badArgs, CommandFailure, Exit, errorText, isRefusedLogin } from './proc
 import type { Io } from './process/io.ts';
 
 const WITHOUT_TABLE = FORMATS.filter((format) => format !== 'table');
-
-const connector = () => import('./client/connect.ts');
 
 type Connect = (spec: ConnectSpec, globals: Globals, io: Io) => Promise<EtcdClient>;
 
@@ -42,7 +46,7 @@ type RunOptions = {
 
 /** Runs one command line to its end, errors printed; resolves with the exit code. */
 export async function run(options: RunOptions): Promise<number> {
-  const { name, argv, io, signal, guard, credentials, findLogin, connect } = options;
+  const { name, argv, io, signal, guard, credentials, findLogin, connect = connectTo } = options;
   const opened: Promise<Pick<EtcdClient, 'close'>>[] = [];
   const kept = <Client extends Pick<EtcdClient, 'close'>>(client: Promise<Client>) => {
     opened.push(client);
@@ -64,13 +68,11 @@ export async function run(options: RunOptions): Promise<number> {
       io.err(`warning: ${text}\n`),
     );
     const format = checkedFormat(globals, listFormats(verb));
-    const dial = async (spec: ConnectSpec) => (connect ?? (await connector()).connectTo)(spec, globals, io);
+    const dial = (spec: ConnectSpec) => connect(spec, globals, io);
     // A password is asked for only once.
     let given: Promise<ConnectSpec> | undefined;
     const readSpec = async () => ({
-      ...(await (given ??= connector().then(({ readConnectSpec }) =>
-        readConnectSpec(globals, io, findLogin),
-      ))),
+      ...(await (given ??= readConnectSpec(globals, io, findLogin))),
       ...(guard && { refusal: guard.refusal }),
       ...(credentials && { credentials }),
     });

@@ -12,8 +12,6 @@ import {
   type SourceChange,
   type Subset,
 } from '@muster/services';
-// Bun replaces the bare name `undici` with a module of its own, whose dispatchers lack their methods.
-import { Dispatcher } from 'undici/index.js';
 import { AnsweredRequests } from './attempt/answered-requests.ts';
 import type { ServiceCall, Upstream } from './attempt/call.ts';
 import { type CallClock, ConnectTimer } from './attempt/connect-timer.ts';
@@ -40,6 +38,7 @@ import { Operations, type RequestKind } from './route/operation.ts';
 import type { Route, RoutedRequest } from './route/route.ts';
 import { Router } from './route/router.ts';
 import { SourceRefresh } from './source-refresh.ts';
+import { Dispatcher } from './undici/dispatchers.ts';
 
 /** An error message lists at most this many instances or names. */
 const LISTED_MAX = 20;

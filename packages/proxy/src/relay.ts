@@ -8,7 +8,8 @@ import {
   INSTANCE_IDLE_MS,
   needsNode,
 } from '@muster/calls';
-import { Agent, type Dispatcher } from 'undici/index.js';
+import { Agent } from '@muster/calls/undici';
+import type { Dispatcher } from 'undici';
 import { findEarlierProxy } from './variables.ts';
 
 type RequestOptions = DispatcherCallOptions & { headers: string[] };

@@ -1,9 +1,10 @@
-import { readFile } from 'node:fs/promises';
+import { readFileSync } from 'node:fs';
 import type { ClientCredentials, RemoteEtcd } from '@muster/etcd-client';
 import type { EtcdCallOptions } from '@muster/kv';
 import { callTimeoutMs, type Globals } from '../flags/globals.ts';
 import { badArgs, CommandFailure, Exit } from '../process/failure.ts';
 import type { Io } from '../process/io.ts';
+import { readPassword } from '../process/password-prompt.ts';
 
 /** A connection to a cluster. */
 export type EtcdClient = Pick<RemoteEtcd, 'api' | 'concurrency' | 'rangeStream' | 'mayUse'> & {
@@ -55,7 +56,8 @@ export async function readConnectSpec(globals: Globals, io: Io, findLogin?: Find
 }
 
 export async function connectTo(spec: ConnectSpec, globals: Globals, io: Io): Promise<EtcdClient> {
-  const [{ connectEtcd }, tls] = await Promise.all([import('@muster/etcd-client'), loadTls(spec)]);
+  const tls = loadTls(spec);
+  const { connectEtcd } = await import('@muster/etcd-client');
   let remote: ReturnType<typeof connectEtcd>;
   try {
     remote = connectEtcd({
@@ -96,11 +98,11 @@ export function parseAddress(endpoint: string, spec: ConnectSpec): string {
   return `${secure ? 'https' : 'http'}://${endpoint}`;
 }
 
-export async function loadTls(spec: ConnectSpec) {
+export function loadTls(spec: ConnectSpec) {
   if ((spec.cert === '') !== (spec.key === '')) {
     throw badArgs(`KeyFile and CertFile must both be present[key: ${spec.key}, cert: ${spec.cert}]`);
   }
-  const [ca, cert, key] = await Promise.all([spec.cacert, spec.cert, spec.key].map(readIfNamed));
+  const [ca, cert, key] = [spec.cacert, spec.cert, spec.key].map(readIfNamed);
   const anything = ca || cert || spec.skipVerify || !spec.insecureTransport;
   if (!anything && spec.endpoints.every((endpoint) => !/^(https:|unixs:)/.test(endpoint))) return undefined;
   return {
@@ -111,10 +113,10 @@ export async function loadTls(spec: ConnectSpec) {
   };
 }
 
-async function readIfNamed(path: string): Promise<string | undefined> {
+function readIfNamed(path: string): string | undefined {
   if (path === '') return undefined;
   try {
-    return await readFile(path, 'utf8');
+    return readFileSync(path, 'utf8');
   } catch (error) {
     throw badArgs(fileErrorText('open', path, error));
   }
@@ -147,7 +149,6 @@ async function readCredentials(globals: Globals, io: Io): Promise<ConnectSpec['c
   if (user === '') return undefined;
   const login = parseLogin(user, password);
   if (login) return login;
-  const { readPassword } = await import('../process/password-prompt.ts');
   return { name: user, password: await readPassword('Password: ', io) };
 }
 

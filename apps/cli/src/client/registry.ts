@@ -2,7 +2,7 @@
 import { MusterError, type ProblemLike } from '@muster/contract/client';
 import { parseEndpoint } from '@muster/etcd-client/endpoint';
 import { type ApiRequest, type ApiResponse, send } from '@muster/sdk/admin';
-import { type CoreClient, createCoreClient } from '@muster/sdk/core-client';
+import { type CoreClient, createCommandTransport, createCoreClient } from '@muster/sdk/core-client';
 import { callTimeoutMs, type Globals } from '../flags/globals.ts';
 import { badArgs, CommandFailure, Exit } from '../process/failure.ts';
 import type { Io } from '../process/io.ts';
@@ -53,7 +53,7 @@ export async function connectRegistry(
   call: { readonly globals: Globals; readonly io: Io; readonly signal: AbortSignal },
   namespace?: string,
 ): Promise<RegistryClient> {
-  const { insecureSkipVerify, ...pems } = (await loadTls(spec)) ?? {};
+  const { insecureSkipVerify, ...pems } = loadTls(spec) ?? {};
   const { endpoints, socketPath } = toSdkEndpoints(spec);
   const timeoutMs = callTimeoutMs(call.globals['command-timeout']);
   const warn = (text: string) => {
@@ -68,6 +68,7 @@ export async function connectRegistry(
       ...(namespace && { namespace }),
       ...(spec.credentials && { auth: spec.credentials }),
     },
+    createCommandTransport,
     { ...pems, rejectUnauthorized: !insecureSkipVerify, ...(socketPath && { socketPath }) },
     { refusal: (port) => spec.refusal?.(endpoints.find((url) => url.endsWith(`:${port}`)) ?? '') },
   );

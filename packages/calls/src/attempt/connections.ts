@@ -1,11 +1,11 @@
 import { trustListed } from '@muster/base';
 import { DEFAULT_NAMESPACE, type Instance, toServerName } from '@muster/contract';
 import { INSTANCE_CONNECT_TIMEOUT_MS } from '@muster/services';
-import { buildConnector, type Dispatcher, Pool } from 'undici/index.js';
 import { qualifyName } from '../transport/headers.ts';
 import { NO_HTTP2, REFUSED_STREAM } from '../transport/http2-errors.ts';
 import { Http2Pool } from '../transport/http2-pool.ts';
 import { INSTANCE_IDLE_MS, RESPONSE_HEAD_BYTES_MAX } from '../transport/node-request.ts';
+import { buildConnector, type Dispatcher, Pool } from '../undici/dispatchers.ts';
 import { chooseTrust, guessTrust, type Trust } from './trust.ts';
 
 export type InstanceConnectionOptions = {

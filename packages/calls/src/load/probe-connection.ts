@@ -5,8 +5,8 @@
 import type { Socket } from 'node:net';
 import { withoutBrackets } from '@muster/base';
 import { INSTANCE_CONNECT_TIMEOUT_MS } from '@muster/services';
-import { buildConnector } from 'undici/index.js';
 import type { Connections } from '../attempt/connections.ts';
+import { buildConnector } from '../undici/dispatchers.ts';
 import { formatProbe, type LoadReport, parseAnswer } from './exchange.ts';
 
 export type ProbeConnection = {

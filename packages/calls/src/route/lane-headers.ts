@@ -2,7 +2,6 @@
  * A request names its lane in two headers of the W3C, because some tracers pass on only one of them: `baggage`
  * (https://www.w3.org/TR/baggage/) and `tracestate` (https://www.w3.org/TR/trace-context/).
  */
-import { randomBytes } from 'node:crypto';
 import { isLaneName } from '@muster/contract';
 
 type GetHeader = (name: string) => string | undefined;
@@ -67,7 +66,9 @@ export function readTraceContext(getHeader: GetHeader): TraceContext | undefined
 
 /** The trace is sampled, because tracers record no spans below a parent that is not. */
 function beginTrace(): TraceContext {
-  return { traceparent: `00-${randomBytes(16).toString('hex')}-${randomBytes(8).toString('hex')}-01` };
+  const drawId = (bytes: number) =>
+    Buffer.from(crypto.getRandomValues(new Uint8Array(bytes))).toString('hex');
+  return { traceparent: `00-${drawId(16)}-${drawId(8)}-01` };
 }
 
 /** Merges lists of members. A repeated key makes a `tracestate` invalid, so each key keeps only its last value. */

@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream';
-import { type Dispatcher, util } from 'undici/index.js';
+import { type Dispatcher, util } from '../undici/dispatchers.ts';
 
 /** A handler of undici, with what a proxy adds to it. */
 export type CallHandler = Dispatcher.DispatchHandler & {

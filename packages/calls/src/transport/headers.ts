@@ -1,5 +1,5 @@
 import { DEFAULT_NAMESPACE } from '@muster/contract';
-import { type Dispatcher, errors } from 'undici/index.js';
+import { type Dispatcher, errors } from '../undici/dispatchers.ts';
 
 /** A request carries `NAMESPACE/SERVICE@HOST` in this header. The SDK's 421 response carries the header too, but an application's 421 does not. */
 export const SERVICE_HEADER = 'muster-service';

@@ -6,7 +6,7 @@
 import { withoutBrackets } from '@muster/base';
 import { type ClientConnection, connectHttp2, type Http2Endpoint } from '@muster/http2';
 import { INSTANCE_CONNECT_TIMEOUT_MS } from '@muster/services';
-import { Dispatcher } from 'undici/index.js';
+import { Dispatcher } from '../undici/dispatchers.ts';
 import { createError, explainConnectFailure, REFUSED_STREAM } from './http2-errors.ts';
 import { type Http2Origin, Http2Request } from './http2-request.ts';
 

@@ -7,7 +7,7 @@ import https from 'node:https';
 import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { INSTANCE_CONNECT_TIMEOUT_MS } from '@muster/services';
-import { type Dispatcher, errors } from 'undici/index.js';
+import { type Dispatcher, errors } from '../undici/dispatchers.ts';
 import { createGuard, RequestController } from './handler.ts';
 import { pairHeaders, readHeader, toBuffers } from './headers.ts';
 

@@ -1,6 +1,7 @@
 import type { Readable } from 'node:stream';
 import { assert } from '@muster/base';
-import { type Dispatcher, FormData } from 'undici/index.js';
+import type { Dispatcher } from '../undici/dispatchers.ts';
+import { FormData } from '../undici/web.ts';
 
 /** A streamed request body can be retried only if no more than this has been read from it. */
 export const REPLAY_BYTES_MAX = 64 * 1024;

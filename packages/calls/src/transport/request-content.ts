@@ -1,8 +1,7 @@
 /** Reads the query and the body of a request's options, as undici does for HTTP/1.1 (its `DispatchOptions`). */
 import { stringify } from 'node:querystring';
-import { type Dispatcher, errors } from 'undici/index.js';
-// @ts-expect-error undici has no types for the function with which it encodes a form. `Response` would hide the length.
-import { extractBody } from 'undici/lib/web/fetch/body.js';
+import { type Dispatcher, errors } from '../undici/dispatchers.ts';
+import { extractBody } from '../undici/web.ts';
 import { readHeader } from './headers.ts';
 
 /** A request with one of these methods states its length even if it has no body. */

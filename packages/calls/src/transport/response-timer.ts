@@ -1,4 +1,4 @@
-import { type Dispatcher, errors } from 'undici/index.js';
+import { type Dispatcher, errors } from '../undici/dispatchers.ts';
 
 /** undici's default of both limits. */
 const DEFAULT_MS = 300_000;

@@ -34,6 +34,7 @@ import { createProcessLocks } from './process-locks.ts';
 import { type RegisterOptions, registerInstance } from './registration/register.ts';
 import { withLocation } from './registration/register-options.ts';
 import { intervalMs } from './registration/validation.ts';
+import { createClientTransport } from './transport/client-transport.ts';
 import { monitorCertificate } from './transport/own-certificate.ts';
 
 /** The longest client name that a member accepts, in characters. */
@@ -120,6 +121,7 @@ export function connectWithCalls(given: ConnectOptions): ClientWithCalls {
   const tls = options.tls ? () => options.tls as Tls : createTlsReader(env);
   const core = createCoreClient(
     { clientName: programName(), ...common, ...(auth && { auth }) },
+    createClientTransport,
     tls,
     registry,
   );

@@ -11,10 +11,11 @@ import type { Tls } from './process/environment.ts';
 import { nodeClock } from './process/node-clock.ts';
 import type { DefaultRegistry } from './process/project.ts';
 import { explainFailure } from './transport/network-errors.ts';
-import { createUndiciTransport } from './transport/undici-transport.ts';
+import type { CreateTransport } from './transport/undici-transport.ts';
 
 export type { InternalRegistration, RegisterOptions } from '../services/services.ts';
 export { computeLingerMs, type DrainReport, pollObservers } from './registration/observers.ts';
+export { createCommandTransport } from './transport/command-transport.ts';
 
 /** The settings of each connection to a member, as Node's `tls.connect` and undici name them. */
 type SocketOptions = Tls & { readonly rejectUnauthorized?: boolean; readonly socketPath?: string };
@@ -24,11 +25,13 @@ export type CoreClient = ReturnType<typeof createCoreClient>;
 /** `registry` supplies the endpoints if `options` has none, and keeps the client from the registries of other projects. */
 export function createCoreClient(
   options: ConnectOptions,
+  createTransport: CreateTransport,
   socketOptions: SocketOptions | (() => SocketOptions),
   registry?: Partial<Pick<DefaultRegistry, 'members' | 'refusal'>>,
 ) {
-  const prng = new Prng(String(randomId()));
-  const transport = createUndiciTransport(socketOptions, registry?.refusal);
+  // `randomId` would load Node's cryptography, which neither delays nor picks need.
+  const prng = new Prng(`${Math.random()} ${process.pid}`);
+  const transport = createTransport(socketOptions, registry?.refusal);
   const core = createClient(options, {
     clock: nodeClock,
     prng,

@@ -1,7 +1,7 @@
 /** The clients of `fleet-clients.ts`. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Etcd3 } from 'etcd3';
-import { WebSocket } from '../../../../packages/sdk/src/node/transport/undici.ts';
+import { WebSocket } from '../../../../packages/calls/src/undici/web.ts';
 import { answerParent } from './clients.ts';
 import { type FleetCounts, type FleetSettings, INSTANCES_OF_SERVICE, QUIET } from './fleet-clients.ts';
 

@@ -76,7 +76,7 @@ export async function ask<T>(
 
 export async function surveyCluster(call: DoctorCall): Promise<Survey> {
   const spec = await call.spec();
-  const tls = await loadTls(spec);
+  const tls = loadTls(spec);
   const timeoutMs = callTimeoutMs(call.globals['command-timeout']);
   const visits = new Map<string, Promise<SurveyedEndpoint>>();
   const visit = (url: string) => {

@@ -1,12 +1,8 @@
 /** Hooks service names into the global dispatcher, which every `fetch` of the process uses. */
 
+import { Dispatcher } from '@muster/calls/undici';
+import { Dispatcher1Wrapper, getGlobalDispatcher, setGlobalDispatcher } from '@muster/calls/undici-web';
 import type { Off } from '../../core/events.ts';
-import {
-  Dispatcher,
-  Dispatcher1Wrapper,
-  getGlobalDispatcher,
-  setGlobalDispatcher,
-} from '../transport/undici.ts';
 import { isByName } from './service-names.ts';
 
 type Dispatch = Dispatcher['dispatch'];

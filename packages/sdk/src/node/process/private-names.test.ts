@@ -10,8 +10,9 @@ import type { AddressInfo } from 'node:net';
 import { isReadable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
+import { Agent as UndiciAgent } from '@muster/calls/undici';
+import { getGlobalDispatcher, setGlobalDispatcher } from '@muster/calls/undici-web';
 import { ROOT_CONTEXT, type Span, type TracerProvider, trace } from '@opentelemetry/api';
-import { getGlobalDispatcher, setGlobalDispatcher, Agent as UndiciAgent } from '../transport/undici.ts';
 import {
   type AgentWithAddRequest,
   failRequest,

@@ -3,7 +3,7 @@ import { orElse } from '@muster/base';
 import type { Logger } from '../../core/events.ts';
 import type { Tls } from '../process/environment.ts';
 import { detached } from '../process/trace-context.ts';
-import { createUndiciTransport } from './undici-transport.ts';
+import { createClientTransport } from './client-transport.ts';
 
 const CHECK_MS = 5000;
 const DAY_MS = 86_400_000;
@@ -38,7 +38,7 @@ export function monitorCertificate(readTls: () => Tls, endpoints: readonly strin
 }
 
 async function showCertificate(tls: Tls, endpoints: readonly string[]): Promise<void> {
-  const transport = createUndiciTransport(tls);
+  const transport = createClientTransport(tls);
   const get = { method: 'GET', headers: {}, signal: AbortSignal.timeout(CHECK_MS) } as const;
   await Promise.allSettled(endpoints.map((url) => transport.request({ ...get, url: `${url}/version` })));
   await transport.close();

@@ -16,8 +16,9 @@ import { Endpoints } from '../../transport/endpoints.ts';
 import { RestClient } from '../../transport/rest-client.ts';
 import { createTlsReader, type Tls } from '../process/environment.ts';
 import { nodeClock } from '../process/node-clock.ts';
+import { createClientTransport } from './client-transport.ts';
 import { explainFailure } from './network-errors.ts';
-import { createUndiciTransport, getErrorCode, SOCKET_ATTEMPTS } from './undici-transport.ts';
+import { getErrorCode, SOCKET_ATTEMPTS } from './undici-transport.ts';
 
 test('a member whose certificate is not trusted has seen nothing, and with its authority it is', async (t) => {
   const authority = new CertificateAuthority();
@@ -30,7 +31,7 @@ test('a member whose certificate is not trusted has seen nothing, and with its a
   t.after(() => server.close());
   const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}/`;
   const ask = async (tls: Tls) => {
-    const transport = createUndiciTransport(tls);
+    const transport = createClientTransport(tls);
     const asked = transport.request({ method: 'PUT', url, headers: {}, signal: t.signal });
     return asked.finally(() => transport.close());
   };
@@ -39,7 +40,7 @@ test('a member whose certificate is not trusted has seen nothing, and with its a
 });
 
 test('a wrong scheme and a dead port are told apart', async (t) => {
-  const transport = createUndiciTransport();
+  const transport = createClientTransport();
   t.after(() => transport.close());
   const listen = async (server: Server) => {
     server.listen(0, '127.0.0.1');
@@ -65,7 +66,7 @@ test('a renewal gets through a load balancer although a frozen member holds ever
   );
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
-  const transport = createUndiciTransport();
+  const transport = createClientTransport();
   const prng = new Prng(1);
   const endpoints = new Endpoints([`127.0.0.1:${(server.address() as AddressInfo).port}`], nodeClock, prng);
   const restClient = new RestClient({ endpoints, transport, clock: nodeClock, prng, headers: {} });
@@ -97,7 +98,7 @@ test('new connections use the certificate files as they are now, unless those ar
   await once(server, 'listening');
   t.after(() => server.close());
   const { cert, key } = first.issue({ name: 'old' }, 'own');
-  const transport = createUndiciTransport(
+  const transport = createClientTransport(
     createTlsReader({ MUSTER_CACERT: first.cert, MUSTER_CERT: cert, MUSTER_KEY: key }),
   );
   t.after(() => transport.close());
@@ -129,7 +130,7 @@ test('a socket that cannot connect says why, also if its key is no key', async (
   const [port] = await freePorts(1);
   const fail = (scheme: string, tls: Tls) =>
     new Promise<string | undefined>((resolve) => {
-      createUndiciTransport(tls).openSocket(
+      createClientTransport(tls).openSocket(
         `${scheme}://127.0.0.1:${port}/v1/watch`,
         {},
         { onOpen() {}, onMessage() {}, onClose: (_, __, unreachable) => resolve(unreachable?.code) },
@@ -140,7 +141,7 @@ test('a socket that cannot connect says why, also if its key is no key', async (
 });
 
 test('the clients of a process share a limit on attempts, which those that hang cannot hold for ever', async () => {
-  const admit = () => new Promise<() => void>((resolve) => createUndiciTransport().admit?.(resolve));
+  const admit = () => new Promise<() => void>((resolve) => createClientTransport().admit?.(resolve));
   const first = await Promise.all(Array.from({ length: SOCKET_ATTEMPTS.concurrency }, admit));
   const [second, third] = [admit(), admit()];
   const isWaiting = (admitted: Promise<unknown>) =>

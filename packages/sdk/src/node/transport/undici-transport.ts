@@ -1,10 +1,12 @@
 import type { Socket as NetSocket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
-import { createSecureContext, type SecureContextOptions } from 'node:tls';
+import type { SecureContextOptions } from 'node:tls';
 import { isDeepStrictEqual, types } from 'node:util';
 import { abortedWhen, Limiter } from '@muster/admission';
 import { trustListed, withoutBrackets } from '@muster/base';
+import { Agent, buildConnector, Client, type Dispatcher } from '@muster/calls/undici';
+import type { WebSocket } from '@muster/calls/undici-web';
 import { KvError, WATCH_PROTOCOL } from '@muster/contract';
 import { sharedLookup } from '@muster/probes';
 import { RESPONSE_BYTES_MAX, SOCKET_OPEN_TIMEOUT_MS } from '../../core/limits.ts';
@@ -24,7 +26,6 @@ import { trackSocket } from '../process/background-handles.ts';
 import type { Tls } from '../process/environment.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import { detached, onlyInActiveTrace, suppressedAtStart } from '../process/trace-context.ts';
-import { Agent, buildConnector, Client, type Dispatcher, request, WebSocket } from './undici.ts';
 
 /** The error code for a port that another project's registry has taken. */
 export const OTHER_PROJECT = 'OTHER_PROJECT';
@@ -59,8 +60,15 @@ const socketAttempts = new Limiter(SOCKET_ATTEMPTS, nodeClock);
 /** Called before each connection. It returns a reason if the port must not be used. */
 type Refusal = (port: string) => string | undefined;
 
+/** Creates a transport. `tls` may be a function, which is asked before each connection. */
+export type CreateTransport = (tls?: Tls | (() => Tls), refusal?: Refusal) => Transport;
+
 /** Works like undici's connectors, which also return the socket that they are connecting. */
 type Connector = (...args: Parameters<buildConnector.connector>) => NetSocket | undefined;
+
+/** A command that speaks plain HTTP should not load Node's TLS. */
+const createSecureContext = (tls: Tls) =>
+  process.getBuiltinModule('node:tls').createSecureContext(tls as SecureContextOptions);
 
 /** Asks for the TLS settings before each connection. A change also drops the TLS sessions, which stand for the old certificates. */
 function createConnector(current: () => Tls, refusal: Refusal, timeout: number): Connector {
@@ -75,7 +83,7 @@ function createConnector(current: () => Tls, refusal: Refusal, timeout: number):
     const isSecure = to.protocol === 'https:';
     if (!built || (isSecure && !built.isSecure) || !isDeepStrictEqual(tls, built.tls)) {
       // Node would build a context for each attempt, which costs five times as much as one that is refused.
-      const secureContext = isSecure ? createSecureContext(tls as SecureContextOptions) : undefined;
+      const secureContext = isSecure ? createSecureContext(tls) : undefined;
       const options = { ...tls, secureContext, lookup: sharedLookup, timeout, allowH2: false };
       built = { tls, isSecure, dial: buildConnector(options as buildConnector.BuildOptions) as Connector };
     }
@@ -92,8 +100,12 @@ const inBackground =
     return socket;
   };
 
-/** Creates a transport over undici. It has its own agent, so the application's global dispatcher does not affect it. */
+/**
+ * Creates a transport over undici. It has its own agent, so the application's global dispatcher does not affect it. `getWebSocket` is
+ * called for each socket, so that a command can do without loading that class.
+ */
 export function createUndiciTransport(
+  getWebSocket: () => typeof WebSocket,
   tls: Tls | (() => Tls) = {},
   refusal: Refusal = () => undefined,
 ): Transport {
@@ -126,7 +138,7 @@ export function createUndiciTransport(
     },
     openSocket: (url, headers, handlers) => {
       const to = new URL(url.replace(/^ws/, 'http'));
-      const open = (over: Dispatcher) => openSocket(over, url, headers, handlers);
+      const open = (over: Dispatcher) => openSocket(getWebSocket(), over, url, headers, handlers);
       const hasIdleConnection = (agent.stats[to.origin] as { free?: number } | undefined)?.free;
       return hasIdleConnection ? open(agent) : connectFirst(connectSocket, to, handlers, open);
     },
@@ -158,7 +170,9 @@ function queued(agent: Agent): Transport['request'] {
 
 /** Resolves when the head of the response has arrived. */
 async function startRequest(dispatcher: Agent, { url, method, headers, body, signal }: HttpRequest) {
-  const response = await request(url, { dispatcher, method, headers, body: body ?? null, signal });
+  const { origin, pathname, search } = new URL(url);
+  const path = pathname + search;
+  const response = await dispatcher.request({ origin, path, method, headers, body: body ?? null, signal });
   const header = (name: string) => {
     const value = response.headers[name];
     return Array.isArray(value) ? value.join(', ') : value;
@@ -231,6 +245,7 @@ function connectFirst(
 
 /** The frames that are sent in one iteration of the event loop leave in one write. */
 function openSocket(
+  UndiciWebSocket: typeof WebSocket,
   over: Dispatcher,
   url: string,
   headers: RequestHeaders,
@@ -247,7 +262,7 @@ function openSocket(
     return suppressedAtStart(() => over.dispatch(options, handler));
   };
   const dispatcher = { dispatch } as Dispatcher;
-  const socket = new WebSocket(url, { protocols: WATCH_PROTOCOL, dispatcher, headers });
+  const socket = new UndiciWebSocket(url, { protocols: WATCH_PROTOCOL, dispatcher, headers });
   let failure = '';
   socket.addEventListener('error', (event) => {
     failure = describe(event.error ?? event.message);

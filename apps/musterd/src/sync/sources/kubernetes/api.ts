@@ -1,7 +1,8 @@
 /** Lists and watches one collection of the API server. */
 import { setTimeout } from 'node:timers/promises';
 import { abridged, orElse, trustListed } from '@muster/base';
-import { Client, type Dispatcher } from 'undici/index.js';
+import { Client } from '@muster/calls/undici';
+import type { Dispatcher } from 'undici';
 import { type Kubeconfig, LoginError } from './kubeconfig.ts';
 import type { Kind, KubeObject } from './objects.ts';
 

@@ -3,10 +3,10 @@ import https, { type RequestOptions } from 'node:https';
 import { isIP, type Socket } from 'node:net';
 import { withoutBrackets } from '@muster/base';
 import { type Connections, INSTANCE_IDLE_MS } from '@muster/calls';
+import { errors } from '@muster/calls/undici';
 import { INSTANCE_CONNECT_TIMEOUT_MS } from '@muster/services';
 import { AGENT_IDLE_MS } from '../../../core/limits.ts';
 import type { AgentWithAddRequest } from '../../process/private-names.ts';
-import { errors } from '../../transport/undici.ts';
 
 /** Node lowers an agent's timeout to a second less than a server announces. This is the highest that it takes. */
 const UNANNOUNCED_MS = 2 ** 31 - 1;

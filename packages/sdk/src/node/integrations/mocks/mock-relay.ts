@@ -8,8 +8,8 @@ import { createServer, type IncomingMessage } from 'node:http';
 import { type AddressInfo, Socket } from 'node:net';
 import { type Duplex, pipeline, type Readable } from 'node:stream';
 import { copyHeaders, type DispatcherCallOptions } from '@muster/calls';
+import { Client, Dispatcher } from '@muster/calls/undici';
 import { areSocketsMocked } from '../../process/private-names.ts';
-import { Client, Dispatcher } from '../../transport/undici.ts';
 import type { Dispatch, Integration } from '../integration.ts';
 
 /** `headers` is a list of alternating names and values. With status 101, `body` is the upgraded connection. */

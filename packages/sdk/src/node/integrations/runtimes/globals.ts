@@ -1,10 +1,11 @@
 /** The `fetch` and `WebSocket` of Bun and Deno are not undici's, and ignore dispatchers. This file makes up for that. */
+
+import { WebSocket as UndiciWebSocket } from '@muster/calls/undici-web';
 import { parseUrl } from '@muster/contract';
 import { reportLookup } from '../../calls/dns-warning.ts';
 import { isDispatchInstalled } from '../../calls/global-dispatcher.ts';
 import { isByName } from '../../calls/service-names.ts';
 import type { NodeServer } from '../../registration/app-server.ts';
-import { WebSocket as UndiciWebSocket } from '../../transport/undici.ts';
 import type { Integration } from '../integration.ts';
 import { type FetchArguments, fetchWithUndici } from './undici-fetch.ts';
 

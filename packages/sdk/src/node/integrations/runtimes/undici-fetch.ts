@@ -2,13 +2,13 @@
 import { isReadable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { REPLAY_BYTES_MAX } from '@muster/calls';
-import { IS_READABLE } from '../../process/private-names.ts';
+import type { Dispatcher } from '@muster/calls/undici';
 import {
-  type Dispatcher,
   getGlobalDispatcher,
   FormData as UndiciFormData,
   fetch as undiciFetch,
-} from '../../transport/undici.ts';
+} from '@muster/calls/undici-web';
+import { IS_READABLE } from '../../process/private-names.ts';
 
 export type FetchArguments = [input: string | URL | Request, init?: RequestInit & { dispatcher?: unknown }];
 
