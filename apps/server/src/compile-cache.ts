@@ -1,10 +1,12 @@
-import { lstatSync } from 'node:fs';
+import { mkdirSync, statSync } from 'node:fs';
 import nodeModule from 'node:module';
 import { homedir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
 
+const WRITABLE_BY_OTHERS = 0o022;
+
 /**
- * Returns the directory of the compile cache, or `undefined` if the user owns none. Write access to it allows running
+ * Returns the directory of the compile cache, or `undefined` if there is none that only the user can write. Write access to it allows running
  * code as this user, so it is never inside a data directory or a project, which may come from elsewhere.
  */
 export function codeCache({ NODE_COMPILE_CACHE: named, ...env } = process.env): string | undefined {
@@ -12,7 +14,7 @@ export function codeCache({ NODE_COMPILE_CACHE: named, ...env } = process.env): 
   // Prefer systemd's directory, because a service may have no home.
   const [ofService = ''] = (env.CACHE_DIRECTORY ?? '').split(':');
   const candidates = [ofService, join(env.XDG_CACHE_HOME || join(home(), '.cache'), 'muster')];
-  const directory = candidates.find((candidate) => isAbsolute(candidate) && isOwn(candidate));
+  const directory = candidates.find((candidate) => isAbsolute(candidate) && isPrivate(candidate));
   return directory && join(directory, 'code');
 }
 
@@ -30,11 +32,13 @@ function home(): string {
   }
 }
 
-/** A path that does not exist yet counts as the user's own. */
-function isOwn(path: string): boolean {
+/** Creates the directory first, so that nobody else can do so after the check. In a read-only home, that fails. */
+function isPrivate(path: string): boolean {
   try {
-    return process.getuid === undefined || lstatSync(path).uid === process.getuid();
+    mkdirSync(path, { recursive: true, mode: 0o700 });
+    const { uid, mode } = statSync(path);
+    return process.getuid === undefined || (uid === process.getuid() && (mode & WRITABLE_BY_OTHERS) === 0);
   } catch {
-    return true;
+    return false;
   }
 }
