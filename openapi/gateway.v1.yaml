@@ -4424,6 +4424,9 @@ components:
         running:
           type: integer
           description: How many are `up` and not `critical`, and have no address, as workers do. It is absent if there are none.
+        checked:
+          type: integer
+          description: How many have a health check that the registry runs. It is absent if there are none.
         status:
           type: object
           description: Instance counts by status. Values that are not instance documents count as `malformed`.

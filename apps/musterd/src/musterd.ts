@@ -172,7 +172,9 @@ async function dispatch(argv: readonly string[]): Promise<void> {
   }
   if (word !== '' && !word.startsWith('-'))
     throw new CommandFailure(describeUnknownCommand('musterd', word, await suggestCommand(word)), 2);
-  if (argv.some((arg) => /^--?h(elp)?(=|$)/.test(arg)))
+  if (word === '--version' && rest.length === 0)
+    process.stdout.write((await import('@muster/server/version')).versionText());
+  else if (argv.some((arg) => /^--?h(elp)?(=|$)/.test(arg)))
     process.stdout.write(describeCommand('musterd', ROOT));
   else await (await import('./project/serve.ts')).serve(argv);
 }

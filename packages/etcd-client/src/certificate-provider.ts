@@ -10,8 +10,9 @@ export class CertificateProvider {
   readonly #latest: SecureContext = { context: undefined };
   #skipsVerify = false;
 
-  constructor(tls: ClientTls) {
-    this.renew(tls);
+  /** Without `tls`, nothing is done before an endpoint needs TLS, because reading Node's authorities takes long. */
+  constructor(tls?: ClientTls) {
+    if (tls) this.renew(tls);
   }
 
   /** Throws OpenSSL's error and keeps the old certificates if the PEM data is invalid or the key does not match. */
@@ -22,6 +23,7 @@ export class CertificateProvider {
 
   /** A server's certificate must cover `address` if it is given, and otherwise the name that was asked for. */
   credentials(address: string | undefined): ChannelCredentials {
+    if (!this.#latest.context) this.renew({});
     const skipsVerify = this.#skipsVerify;
     const verify: VerifyOptions = {
       rejectUnauthorized: !skipsVerify,

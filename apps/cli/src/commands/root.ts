@@ -9,15 +9,14 @@ import { USER_VERBS } from './auth/user.ts';
 import { ENDPOINT_VERBS } from './cluster/endpoint.ts';
 import { ALARM_VERBS, DOWNGRADE_VERBS, MAINTENANCE_VERBS } from './cluster/maintenance.ts';
 import { MEMBER_VERBS } from './cluster/member.ts';
-import { ELECT } from './concurrency/elect.ts';
-import { LOCK } from './concurrency/lock.ts';
+import { ELECT, LOCK } from './concurrency/definitions.ts';
 import { CONFIG } from './config/definitions.ts';
 import { DOCTOR } from './doctor/definitions.ts';
 import { KV_COMMANDS } from './kv/definitions.ts';
 import { LEASE_VERBS } from './lease/lease.ts';
 import { MAKE_MIRROR } from './mirror/definitions.ts';
 import { EVENTS, LANE, ROLLOUT, SERVICE } from './service/definitions.ts';
-import { SNAPSHOT_VERBS } from './snapshot/snapshot.ts';
+import { SNAPSHOT_VERBS } from './snapshot/definitions.ts';
 
 const COMPLETION: VerbGroup = {
   name: 'completion',

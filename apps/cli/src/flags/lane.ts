@@ -1,5 +1,3 @@
-import { spawnSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
 import { FieldError, REGISTRATION_FIELDS } from '@muster/services';
 
 const LABEL_MAX = 63;
@@ -12,6 +10,9 @@ export const LANE_FIELD = {
 /** Replaces `auto` by the name of the current Git branch, made a label of DNS. Throws a `FieldError` if there is none. */
 export function resolveLane(lane: string | undefined): string | undefined {
   if (lane !== 'auto') return lane;
+  // Every command loads this file, and few need these modules.
+  const { spawnSync } = process.getBuiltinModule('node:child_process');
+  const { createHash } = process.getBuiltinModule('node:crypto');
   const { stdout, stderr, error } = spawnSync('git', ['branch', '--show-current'], { encoding: 'utf8' });
   const branch = stdout?.trim();
   if (!branch) {

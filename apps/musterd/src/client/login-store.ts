@@ -3,7 +3,6 @@
  * clients follow it as they follow a pod's MUSTER_TOKEN_FILE.
  */
 
-import { createHash } from 'node:crypto';
 import { mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -46,6 +45,8 @@ export function findLogins(endpoints: readonly string[], match: 'some' | 'every'
 
 /** Stores a new login in the place of any earlier one at these members. Commands that are running go on with it. */
 export async function saveLogin(login: SavedLogin): Promise<void> {
+  // Every command loads this file, and only `login` needs the module.
+  const { createHash } = process.getBuiltinModule('node:crypto');
   const name = createHash('sha256').update(login.endpoints.map(normalize).sort().join()).digest('hex');
   const folder = join(getLoginsFolder(), name.slice(0, 32));
   mkdirSync(folder, { recursive: true, mode: 0o700 });

@@ -2,7 +2,8 @@ import { useCompileCache } from '@muster/server/compile-cache';
 
 /** Sets V8 up before a command's modules are loaded: for little memory beside the user's programs, and otherwise for a quick start. */
 export async function configureEngine(firstWord = ''): Promise<void> {
-  const isProject = firstWord === 'up' || firstWord === '' || firstWord.startsWith('-');
+  // Any other flag in the first place is one for the project's registry.
+  const isProject = firstWord === 'up' || firstWord === '' || /^-(?!-version$|-?h(elp)?$)/.test(firstWord);
   const isSidecar = firstWord === 'proxy' || firstWord === 'run';
   if (!isProject && !isSidecar) return useCompileCache();
 

@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url';
 import { goDurationMs, orElse } from '@muster/base';
 import type { AdapterValues } from '@muster/daemon/adapters';
 import { readClientLimits, readClientPolicy } from '@muster/daemon/flags';
-import { defaultDataDir } from '@muster/disk/member-ids';
+import { defaultDataDir } from '@muster/disk/default-path';
 import type { GrpcLimits } from '@muster/etcd/grpc-server';
 import { DEFAULT_LIMITS, type GatewayLimits } from '@muster/gateway';
 import { StartRefused } from '@muster/process';

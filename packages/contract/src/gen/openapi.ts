@@ -2055,6 +2055,8 @@ export interface components {
             serving: number;
             /** @description How many are `up` and not `critical`, and have no address, as workers do. It is absent if there are none. */
             running?: number;
+            /** @description How many have a health check that the registry runs. It is absent if there are none. */
+            checked?: number;
             /** @description Instance counts by status. Values that are not instance documents count as `malformed`. */
             status: {
                 [key: string]: number;

@@ -4,9 +4,6 @@
  */
 import { createHash } from 'node:crypto';
 
-/** The data directory without `--data-dir`. It is not etcd's, because neither program reads the other's files. */
-export const defaultDataDir = (name: string): string => `${name}.muster`;
-
 /** The first 8 bytes (big-endian) of SHA-1 over the sorted peer URLs and `token`: the cluster token, or a time. */
 export function computeMemberId(peerUrls: readonly string[], token: string): bigint {
   return sha1Prefix([...peerUrls].sort().join('') + token);

@@ -221,6 +221,7 @@ class Service {
       instances: instances.length - this.#remote.instances,
       serving: this.#serving,
       ...(this.#running > 0 && { running: this.#running }),
+      ...(this.#checked > 0 && { checked: this.#checked }),
       status: this.#pickCounts([...INSTANCE_STATUSES, 'malformed']),
       health: this.#pickCounts(INSTANCE_HEALTHS),
       ...(versions.length > 0 && { versions: Object.fromEntries(versions) }),

@@ -1,30 +1,22 @@
 import { rawBytes } from '@muster/base';
 import { acquire, type Won } from '../../client/mutex.ts';
-import { bool } from '../../flags/flag.ts';
-import { type VerbCall, verb } from '../../parser/command.ts';
+import type { RunVerb, VerbCall } from '../../parser/command.ts';
 import { getView } from '../../print/kv-views.ts';
 import { badArgs, CommandFailure } from '../../process/failure.ts';
 import { aborted } from '../../process/pause.ts';
+import type { ELECT_FLAGS } from './flags.ts';
 
 const ELECTION_TTL_SECONDS = 60;
 
-const ELECT_FLAGS = { listen: bool('observation mode', false, { short: 'l' }) };
-
-export const ELECT = verb({
-  name: 'elect',
-  summary: 'Observes and participates in leader election',
-  usage: 'ELECTION_NAME [PROPOSAL]',
-  flags: ELECT_FLAGS,
-  async run(call) {
-    const [name, proposal] = call.args;
-    if (name === undefined || call.args.length > 2) {
-      throw badArgs('elect takes one election name argument and an optional proposal argument');
-    }
-    if (proposal === undefined) return observe(call, name);
-    if (call.flags.listen) throw badArgs('proposal given but -l is set');
-    await campaign(call, name, proposal);
-  },
-});
+export const elect: RunVerb<typeof ELECT_FLAGS> = async (call) => {
+  const [name, proposal] = call.args;
+  if (name === undefined || call.args.length > 2) {
+    throw badArgs('elect takes one election name argument and an optional proposal argument');
+  }
+  if (proposal === undefined) return observe(call, name);
+  if (call.flags.listen) throw badArgs('proposal given but -l is set');
+  await campaign(call, name, proposal);
+};
 
 async function observe(call: VerbCall<typeof ELECT_FLAGS>, name: string): Promise<void> {
   const { concurrency } = await call.connect();

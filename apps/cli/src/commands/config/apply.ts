@@ -14,7 +14,7 @@ import {
 } from '../../print/config-words.ts';
 import { listView, type PrintView } from '../../print/printer.ts';
 import { CommandFailure, Exit, onlyArg } from '../../process/failure.ts';
-import { openRegistry } from '../service/service.ts';
+import { openRegistry } from '../service/scope.ts';
 import { finishChange, readTrialOptions, startChange } from './change.ts';
 import type { APPLY_FLAGS } from './flags.ts';
 import { readConfigFolder } from './folder.ts';

@@ -6,7 +6,7 @@ import { findProblem, type RegistryClient } from '../../client/registry.ts';
 import type { VerbCall } from '../../parser/command.ts';
 import type { LayerScope, PrintedLayer } from '../../print/config-words.ts';
 import { badArgs, CommandFailure } from '../../process/failure.ts';
-import { readLane, readNamespace } from '../service/service.ts';
+import { readLane, readNamespace } from '../service/scope.ts';
 
 const NAMES_SHOWN = 20;
 

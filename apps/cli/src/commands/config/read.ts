@@ -22,7 +22,7 @@ import {
 import { listView, type PrintView, rowText } from '../../print/printer.ts';
 import { badArgs } from '../../process/failure.ts';
 import { inParallel } from '../../process/parallel.ts';
-import { openRegistry } from '../service/service.ts';
+import { openRegistry } from '../service/scope.ts';
 import type { DIFF_FLAGS, GET_FLAGS, LAYER_FLAGS } from './flags.ts';
 import { findBody, parseVersion, readLayer, sendAbout } from './layer.ts';
 

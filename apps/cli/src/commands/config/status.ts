@@ -20,7 +20,7 @@ import {
 } from '../../print/config-words.ts';
 import { listView } from '../../print/printer.ts';
 import { badArgs } from '../../process/failure.ts';
-import { openRegistry } from '../service/service.ts';
+import { openRegistry } from '../service/scope.ts';
 import type { LIST_FLAGS, STATUS_FLAGS } from './flags.ts';
 import { findBody, listConfigs, parseVersion, readLayer, readScope, sendAbout } from './layer.ts';
 import { listUnreached, requireSuccess } from './outcome.ts';

@@ -7,7 +7,7 @@ import type { RunVerb, VerbCall } from '../../parser/command.ts';
 import { describeScope, nameLayer, type PrintedLayer } from '../../print/config-words.ts';
 import type { PrintView } from '../../print/printer.ts';
 import { badArgs } from '../../process/failure.ts';
-import { openRegistry } from '../service/service.ts';
+import { openRegistry } from '../service/scope.ts';
 import { finishChange, readChangeOptions, readTrialOptions, startChange } from './change.ts';
 import type { DELETE_FLAGS, PATCH_FLAGS, ROLLBACK_FLAGS, SET_FLAGS } from './flags.ts';
 import { readConfigInput } from './input.ts';

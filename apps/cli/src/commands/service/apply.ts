@@ -12,7 +12,8 @@ import { inParallel } from '../../process/parallel.ts';
 import { pause } from '../../process/pause.ts';
 import { type Declarations, parseDeclarations } from './declarations.ts';
 import type { APPLY_FLAGS } from './flags.ts';
-import { openRegistry, readAllInstances } from './service.ts';
+import { readAllInstances } from './list.ts';
+import { openRegistry } from './scope.ts';
 
 type ApplyCall = VerbCall<typeof APPLY_FLAGS>;
 

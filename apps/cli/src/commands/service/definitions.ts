@@ -138,7 +138,7 @@ export const SERVICE: VerbGroup = {
       usage: "['PREFIX*']",
       flags: LOOKUP_FLAGS,
       formats: FORMATS,
-      run: async (call) => (await import('./service.ts')).serviceList(call),
+      run: async (call) => (await import('./list.ts')).serviceList(call),
     }),
     verb({
       name: 'pick',

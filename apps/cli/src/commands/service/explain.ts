@@ -5,7 +5,8 @@ import { isServing } from '@muster/services';
 import type { RunVerb, VerbCall } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';
 import type { EXPLAIN_FLAGS } from './flags.ts';
-import { openRegistry, readRules, readServiceName, requireInstances, toJson } from './service.ts';
+import { openRegistry } from './scope.ts';
+import { readRules, readServiceName, requireInstances, toJson } from './service.ts';
 
 /** Uses a fresh balancer, so that the wording matches the SDK's `explain()`. */
 export const serviceExplain: RunVerb<typeof EXPLAIN_FLAGS> = async (call: VerbCall<typeof EXPLAIN_FLAGS>) => {

@@ -33,7 +33,8 @@ import type { RunVerb, VerbCall } from '../../parser/command.ts';
 import { badArgs, CommandFailure } from '../../process/failure.ts';
 import { aborted, pause } from '../../process/pause.ts';
 import type { DEREGISTER_FLAGS, DRAIN_FLAGS } from './flags.ts';
-import { describeNamespace, openRegistry, readLane, readServiceName } from './service.ts';
+import { describeNamespace, openRegistry, readLane } from './scope.ts';
+import { readServiceName } from './service.ts';
 
 type InstanceName = { readonly service: string; readonly id: string; readonly lane: string | undefined };
 

@@ -9,7 +9,8 @@ import { listView, rowText } from '../../print/printer.ts';
 import { badArgs, errorText } from '../../process/failure.ts';
 import { pause } from '../../process/pause.ts';
 import type { EVENTS_FLAGS, TRAFFIC_FLAGS } from './flags.ts';
-import { openRegistry, readServiceName } from './service.ts';
+import { openRegistry } from './scope.ts';
+import { readServiceName } from './service.ts';
 
 const EVENT_COLUMNS = ['TIME', 'TYPE', 'SERVICE', 'INSTANCE', 'CHANGE', 'USER', 'REASON'];
 const PAGE_MAX = 1000;

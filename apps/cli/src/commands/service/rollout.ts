@@ -10,7 +10,8 @@ import { type PrintView, rowText } from '../../print/printer.ts';
 import { badArgs, CommandFailure, Exit, errorText } from '../../process/failure.ts';
 import { pause } from '../../process/pause.ts';
 import type { END_FLAGS, START_FLAGS, WAIT_FLAGS } from './flags.ts';
-import { openRegistry, readServiceName } from './service.ts';
+import { openRegistry } from './scope.ts';
+import { readServiceName } from './service.ts';
 
 const POLL_MS = 500;
 /** Within a step, the figures are printed this often. */

@@ -6,7 +6,8 @@ import type { Flags } from '../../flags/flag.ts';
 import type { RunVerb, VerbCall } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';
 import { badArgs } from '../../process/failure.ts';
-import { openRegistry, readNamespace, readServiceName } from './service.ts';
+import { openRegistry, readNamespace } from './scope.ts';
+import { readServiceName } from './service.ts';
 
 export const showRules: RunVerb<Flags> = async (call) => {
   const service = readServiceName(call.args, 'rules');

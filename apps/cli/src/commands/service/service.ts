@@ -1,79 +1,23 @@
 import { withBrackets } from '@muster/base';
 import {
-  DEFAULT_NAMESPACE,
   type Instance,
   type InstanceFilter,
   isPrefixPattern,
   leaseIdFromHex,
-  parsePrefix,
   type Rules,
 } from '@muster/contract';
-import { type ApiRequest, getRules, listInstances, listServices } from '@muster/sdk/admin';
-import {
-  checkValues,
-  INSTANCE_FILTERS,
-  isRunning,
-  NAME_FIELDS,
-  NO_PROBER_WARNING,
-  PATTERN_FIELDS,
-  PROBER_ELECTION,
-  pickServing,
-  readVariables,
-} from '@muster/services';
+import { getRules, listInstances } from '@muster/sdk/admin';
+import { checkValues, isRunning, NAME_FIELDS, PATTERN_FIELDS, pickServing } from '@muster/services';
 import { isRefusedWith, type RegistryClient } from '../../client/registry.ts';
-import { readFieldFlags } from '../../flags/field-flags.ts';
 import type { Flags } from '../../flags/flag.ts';
-import { LANE_FIELD, resolveLane } from '../../flags/lane.ts';
 import type { RunVerb, VerbCall } from '../../parser/command.ts';
 import type { GoValue } from '../../print/go-text.ts';
-import { listView, type PrintView, rowText } from '../../print/printer.ts';
-import { badArgs, CommandFailure, errorText, onlyArg } from '../../process/failure.ts';
+import { listView, rowText } from '../../print/printer.ts';
+import { CommandFailure, errorText, onlyArg } from '../../process/failure.ts';
 import { aborted } from '../../process/pause.ts';
 
-/** Returns the namespace that the flag or else the variable names. */
-export function readNamespace({ flags, io }: VerbCall): string {
-  const fields = { namespace: NAME_FIELDS.namespace };
-  const given = readFieldFlags(fields, flags);
-  return (given.namespace ?? readVariables(fields, io.env, given).namespace ?? DEFAULT_NAMESPACE) as string;
-}
-
-export const openRegistry = (call: VerbCall): Promise<RegistryClient> =>
-  call.connectRegistry(readNamespace(call));
-
-/** Returns the lane that the flag or else the variable names, for a command that takes `--lane`. */
-export function readLane(call: VerbCall): string | undefined {
-  const fields = { lane: LANE_FIELD };
-  const given = readFieldFlags(fields, call.flags);
-  const { lane } = { ...readVariables(fields, call.io.env, given), ...given };
-  return resolveLane(lane as string | undefined);
-}
-
-export const describeNamespace = (call: VerbCall, lane?: string): string =>
-  `${lane ? `lane ${lane} of ` : ''}namespace ${readNamespace(call)}`;
-
-const readFilter = (call: VerbCall): InstanceFilter => readFieldFlags(INSTANCE_FILTERS, call.flags);
-
-/** Reads the instances of the services of a pattern. They come from a view's snapshot, which may be of any size. */
-export async function readAllInstances(
-  registry: RegistryClient,
-  pattern = '*',
-  filter: InstanceFilter = {},
-): Promise<readonly Instance[]> {
-  const view = await openView(registry, pattern, filter);
-  await view.close();
-  return view.all;
-}
-
-async function openView(registry: RegistryClient, pattern: string, filter: InstanceFilter) {
-  const prefix = parsePrefix(pattern);
-  const check: ApiRequest =
-    prefix === undefined
-      ? listInstances({ service: pattern }, filter)
-      : listServices({ prefix: prefix || undefined });
-  // A view would wait where this request fails with a reason, such as at etcd.
-  await registry.send(check);
-  return registry.limit((signal) => registry.client.services.discover(pattern, { ...filter, signal }));
-}
+import { openView, QUOTE_PREFIX, warnWithoutProber } from './list.ts';
+import { describeNamespace, openRegistry, readFilter, readLane } from './scope.ts';
 
 /** Reads the instances of a service, and fails if there are none. */
 export async function requireInstances(
@@ -99,57 +43,6 @@ export async function readRules(call: VerbCall, registry: RegistryClient, servic
     call.io.err(`Warning: traffic rules are ignored, since they cannot be read: ${errorText(error)}\n`);
     return { routes: [] };
   }
-}
-
-/** A shell replaces a bare star with the names of files. */
-const QUOTE_PREFIX = "a service, or a prefix in quotes, such as 'payments-*'";
-
-export const serviceList: RunVerb<Flags> = async (call) => {
-  if (call.args.length > 1) throw badArgs(`service list command accepts one argument: ${QUOTE_PREFIX}`);
-  const [name = '*'] = call.args;
-  checkValues(PATTERN_FIELDS, { name });
-  const filter = readFilter(call);
-  const registry = await openRegistry(call);
-  const instances = await readAllInstances(registry, name, filter);
-  await call.printer.print(tabulateServices(instances));
-  if (instances.some((instance) => instance.check)) await warnWithoutProber(call, registry);
-};
-
-/** Counts the instances of each service. A column is left out while no instance needs it. */
-export function tabulateServices(instances: readonly Instance[]): PrintView {
-  const hasCritical = instances.some((instance) => instance.check || instance.health === 'critical');
-  const hasDown = instances.some((instance) => instance.status === 'down');
-  const hasRemote = instances.some((instance) => instance.cluster);
-  const rows = [...Map.groupBy(instances, (instance) => instance.service)].map(([name, all]) => {
-    const own = all.filter((instance) => !instance.cluster);
-    const remote = hasRemote && { remote: all.length - own.length };
-    const count = (status: string) => own.filter((instance) => instance.status === status).length;
-    const critical = hasCritical && {
-      critical: own.filter((instance) => instance.health === 'critical').length,
-    };
-    return {
-      name,
-      instances: own.length,
-      up: count('up'),
-      draining: count('draining'),
-      ...critical,
-      ...remote,
-      ...(hasDown && { down: count('down') }),
-    };
-  });
-  const cells = rows.map((row) => Object.values(row).map(String));
-  const json = () => rows;
-  const head = ['SERVICE', 'INSTANCES', 'UP', 'DRAINING', ...(hasCritical ? ['CRITICAL'] : [])];
-  if (hasRemote) head.push('REMOTE');
-  if (hasDown) head.push('DOWN');
-  return listView(head, cells, json);
-}
-
-/** Warns if no server runs the checks. It says nothing to a user who may not read their election. */
-async function warnWithoutProber({ io, signal }: VerbCall, { client }: RegistryClient): Promise<void> {
-  const listing = client.kv.list({ prefix: `${PROBER_ELECTION}/` }, { keysOnly: true, signal });
-  const candidates = await listing.then(undefined, () => undefined);
-  if (candidates?.items.length === 0) io.err(`Warning: ${NO_PROBER_WARNING}\n`);
 }
 
 export const serviceShow: RunVerb<Flags> = async (call) => {

@@ -20,7 +20,8 @@ import { listView } from '../../print/printer.ts';
 import { errorText } from '../../process/failure.ts';
 import { inParallel } from '../../process/parallel.ts';
 import type { SERVICE_FLAGS } from './flags.ts';
-import { openRegistry, readServiceName, requireInstances } from './service.ts';
+import { openRegistry } from './scope.ts';
+import { readServiceName, requireInstances } from './service.ts';
 
 const CONCURRENCY = 8;
 /** A change of a configuration counts as recent for this long. */

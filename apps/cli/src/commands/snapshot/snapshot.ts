@@ -2,16 +2,15 @@ import { createHash, randomBytes } from 'node:crypto';
 import { chmod, copyFile, type FileHandle, mkdtempDisposable, open, rename, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { defaultDataDir } from '@muster/disk/member-ids';
+import { defaultDataDir } from '@muster/disk/default-path';
 import type { SnapshotChunk } from '@muster/kv';
 import { type EtcdClient, fileErrorText } from '../../client/connect.ts';
-import { bool, type Flag, filePath, int, string } from '../../flags/flag.ts';
-import { FORMATS } from '../../flags/globals.ts';
-import { verb } from '../../parser/command.ts';
+import type { RunVerb } from '../../parser/command.ts';
 import { humanBytes } from '../../print/go-text.ts';
 import { badArgs, CommandFailure, Exit, errorText, onlyArg } from '../../process/failure.ts';
 import type { Io } from '../../process/io.ts';
 import { bar, progressLine } from '../../process/progress.ts';
+import type { RESTORE_FLAGS } from './flags.ts';
 
 const HASH_BYTES = 32;
 /** A database's size is a multiple of this, so the remainder is the hash. */
@@ -108,156 +107,101 @@ async function copyWithAccess(
   return copy;
 }
 
-export const SNAPSHOT_VERBS = [
-  verb({
-    name: 'restore',
-    summary: 'Restores a member snapshot to a Muster data directory',
-    usage: 'FILE',
-    flags: {
-      'access-file': filePath(
-        'An access file, which is applied with --replace-all before the data is written. All members need the same one',
-      ),
-      'bump-revision': {
-        ...int(
-          'How much to increase the latest revision after restore. Without it, the cluster skips all revisions that it may have used, so that fences keep growing. 0 keeps the revision and the history, as etcd does',
-        ),
-        fallback: undefined,
-      } as Flag<number | undefined>,
-      'data-dir': filePath(`Path to the output data directory (${defaultDataDir('NAME')} if none given)`),
-      'initial-advertise-peer-urls': string(
-        "List of this member's peer URLs to advertise to the rest of the cluster",
-        'http://localhost:2380',
-      ),
-      'initial-cluster': string(
-        'Initial cluster configuration for restore bootstrap',
-        'default=http://localhost:2380',
-      ),
-      'initial-cluster-token': string(
-        'Initial cluster token for the etcd cluster during restore bootstrap',
-        'etcd-cluster',
-      ),
-      'keep-users': bool("Accept the backup's users and permissions, also those that were removed since"),
-      'mark-compacted': bool('Mark the latest revision after restore as the point of scheduled compaction'),
-      name: string('Human-readable name for this member', 'default'),
-      'secrets-key-file': filePath(
-        "The member's file of keys. Nothing is restored unless it opens the snapshot's secrets",
-      ),
-      'skip-hash-check': bool(
-        'Ignore snapshot integrity hash value (required if copied from data directory)',
-      ),
-      'wal-dir': filePath('Path to the WAL directory (use --data-dir if none given)'),
-    },
-    formats: FORMATS,
-    async run(call) {
-      const { args, flags } = call;
-      const path = onlyArg(args, 'snapshot restore requires exactly one argument');
-      const dataDir = flags['data-dir'] || defaultDataDir(flags.name);
-      const walDir = flags['wal-dir'] || undefined;
-      const bumpRevision = flags['bump-revision'] ?? 0;
-      if (bumpRevision < 0) throw badArgs('--bump-revision: expected a positive number');
-      if (bumpRevision > 0 !== flags['mark-compacted']) {
-        throw badArgs('--mark-compacted required if --revision-bump');
-      }
-      const { parseInitialCluster, restoreBackup } = await import('@muster/disk');
-      const { examineBackup, refuseRevival } = await import('./checks.ts');
-      const accessFile = flags['access-file'];
-      const findings = examineBackup(path);
-      refuseRevival(findings, { accessFile, keepsUsers: flags['keep-users'] });
-      const { checkKeyFile } = await import('./secrets-keys.ts');
-      const onKeys = checkKeyFile(findings.neededKeys, flags['secrets-key-file']);
-      for (const line of [...findings.warnings, ...onKeys]) call.io.err(`${line}\n`);
+export const restoreSnapshot: RunVerb<typeof RESTORE_FLAGS> = async (call) => {
+  const { args, flags } = call;
+  const path = onlyArg(args, 'snapshot restore requires exactly one argument');
+  const dataDir = flags['data-dir'] || defaultDataDir(flags.name);
+  const walDir = flags['wal-dir'] || undefined;
+  const bumpRevision = flags['bump-revision'] ?? 0;
+  if (bumpRevision < 0) throw badArgs('--bump-revision: expected a positive number');
+  if (bumpRevision > 0 !== flags['mark-compacted']) {
+    throw badArgs('--mark-compacted required if --revision-bump');
+  }
+  const { parseInitialCluster, restoreBackup } = await import('@muster/disk');
+  const { examineBackup, refuseRevival } = await import('./checks.ts');
+  const accessFile = flags['access-file'];
+  const findings = examineBackup(path);
+  refuseRevival(findings, { accessFile, keepsUsers: flags['keep-users'] });
+  const { checkKeyFile } = await import('./secrets-keys.ts');
+  const onKeys = checkKeyFile(findings.neededKeys, flags['secrets-key-file']);
+  for (const line of [...findings.warnings, ...onKeys]) call.io.err(`${line}\n`);
 
-      await using scratch = accessFile
-        ? await mkdtempDisposable(join(tmpdir(), 'muster-restore-'))
-        : undefined;
-      const progress = progressLine(call.io);
-      try {
-        const edit = { accessFile, skipHashCheck: flags['skip-hash-check'] };
-        await restoreBackup({
-          snapshot: scratch ? await copyWithAccess(path, scratch.path, edit, call.io) : path,
-          name: flags.name,
-          initialCluster: parseInitialCluster(flags['initial-cluster']),
-          initialClusterToken: flags['initial-cluster-token'],
-          initialAdvertisePeerUrls: flags['initial-advertise-peer-urls'].split(','),
-          dataDir,
-          walDir,
-          skipHashCheck: flags['skip-hash-check'],
-          bumpRevision,
-          markCompacted: flags['mark-compacted'],
-          skipsRevisions: flags['bump-revision'] === undefined,
-          onProgress: (records) => progress.update(`${records} records restored`),
-        });
-      } catch (error) {
-        throw fileFailure('open', path, error);
-      } finally {
-        progress.done();
-      }
-      call.io.out(describeStart(flags.name, dataDir, walDir, flags['secrets-key-file']));
-    },
-  }),
-  verb({
-    name: 'save',
-    summary: 'Stores a member backend snapshot to a given file',
-    usage: 'FILE',
-    formats: FORMATS,
-    /** Writes another file first, so that FILE exists only once it is complete, verified and synced. */
-    async run(call) {
-      const path = onlyArg(call.args, 'snapshot save expects one argument');
-      const { endpoints } = call.globals;
-      if (endpoints.length !== 1) {
-        throw new CommandFailure(
-          `snapshot must be requested to one selected node, not multiple [${endpoints.join(' ')}]`,
-          Exit.INTERRUPTED,
-        );
-      }
-      const client = await call.connect();
-      // The download reports a member that does not answer.
-      warnIfLeaderless(client, call.signal, call.io).catch(() => {});
-      // Saves to the same FILE may overlap, so each needs a name of its own.
-      const part = `${path}.${randomBytes(4).toString('hex')}.part`;
-      const file = await open(part, 'wx', 0o600).catch((error: unknown) => {
-        throw new CommandFailure(
-          `could not open ${part} (${fileErrorText('open', part, error)})`,
-          Exit.INTERRUPTED,
-        );
-      });
-      try {
-        await download(client.api.snapshot({ signal: call.signal }), file, call.io);
-        await file.sync();
-        await file.close();
-        await rename(part, path);
-        await syncFolder(dirname(path));
-      } catch (error) {
-        await file.close().catch(() => undefined);
-        await rm(part, { force: true });
-        if (error instanceof CommandFailure) throw error;
-        throw new CommandFailure(call.signal.aborted ? 'interrupted' : errorText(error), Exit.INTERRUPTED);
-      }
-      call.io.out(`Snapshot saved at ${path}\n`);
-    },
-  }),
-  verb({
-    name: 'status',
-    summary: 'Gets backend snapshot status of a given file',
-    usage: 'FILE',
-    description: 'The items in the simple list are hash, revision, total keys, total size.',
-    formats: ['simple', 'fields', 'json', 'table'],
-    async run(call) {
-      const path = onlyArg(call.args, 'snapshot status requires exactly one argument');
-      const { backupStatus } = await import('@muster/disk');
-      const { hash, revision, totalKeys, totalSize } = readStatus(backupStatus, path);
-      const row = [hash.toString(16), String(revision), String(totalKeys), humanBytes(totalSize)];
-      return {
-        simple: () => [`${row.join(', ')}\n`],
-        fields: () => [
-          `"Hash" : ${hash}\n"Revision" : ${revision}\n"Keys" : ${totalKeys}\n"Size" : ${totalSize}\n`,
-        ],
-        json: () => ({ hash, revision, totalKey: totalKeys, totalSize }),
-        table: () => ({ head: ['HASH', 'REVISION', 'TOTAL KEYS', 'TOTAL SIZE'], rows: [row] }),
-      };
-    },
-  }),
-];
+  await using scratch = accessFile ? await mkdtempDisposable(join(tmpdir(), 'muster-restore-')) : undefined;
+  const progress = progressLine(call.io);
+  try {
+    const edit = { accessFile, skipHashCheck: flags['skip-hash-check'] };
+    await restoreBackup({
+      snapshot: scratch ? await copyWithAccess(path, scratch.path, edit, call.io) : path,
+      name: flags.name,
+      initialCluster: parseInitialCluster(flags['initial-cluster']),
+      initialClusterToken: flags['initial-cluster-token'],
+      initialAdvertisePeerUrls: flags['initial-advertise-peer-urls'].split(','),
+      dataDir,
+      walDir,
+      skipHashCheck: flags['skip-hash-check'],
+      bumpRevision,
+      markCompacted: flags['mark-compacted'],
+      skipsRevisions: flags['bump-revision'] === undefined,
+      onProgress: (records) => progress.update(`${records} records restored`),
+    });
+  } catch (error) {
+    throw fileFailure('open', path, error);
+  } finally {
+    progress.done();
+  }
+  call.io.out(describeStart(flags.name, dataDir, walDir, flags['secrets-key-file']));
+};
+
+/** Writes another file first, so that FILE exists only once it is complete, verified and synced. */
+export const saveSnapshot: RunVerb = async (call) => {
+  const path = onlyArg(call.args, 'snapshot save expects one argument');
+  const { endpoints } = call.globals;
+  if (endpoints.length !== 1) {
+    throw new CommandFailure(
+      `snapshot must be requested to one selected node, not multiple [${endpoints.join(' ')}]`,
+      Exit.INTERRUPTED,
+    );
+  }
+  const client = await call.connect();
+  // The download reports a member that does not answer.
+  warnIfLeaderless(client, call.signal, call.io).catch(() => {});
+  // Saves to the same FILE may overlap, so each needs a name of its own.
+  const part = `${path}.${randomBytes(4).toString('hex')}.part`;
+  const file = await open(part, 'wx', 0o600).catch((error: unknown) => {
+    throw new CommandFailure(
+      `could not open ${part} (${fileErrorText('open', part, error)})`,
+      Exit.INTERRUPTED,
+    );
+  });
+  try {
+    await download(client.api.snapshot({ signal: call.signal }), file, call.io);
+    await file.sync();
+    await file.close();
+    await rename(part, path);
+    await syncFolder(dirname(path));
+  } catch (error) {
+    await file.close().catch(() => undefined);
+    await rm(part, { force: true });
+    if (error instanceof CommandFailure) throw error;
+    throw new CommandFailure(call.signal.aborted ? 'interrupted' : errorText(error), Exit.INTERRUPTED);
+  }
+  call.io.out(`Snapshot saved at ${path}\n`);
+};
+
+export const showSnapshotStatus: RunVerb = async (call) => {
+  const path = onlyArg(call.args, 'snapshot status requires exactly one argument');
+  const { backupStatus } = await import('@muster/disk');
+  const { hash, revision, totalKeys, totalSize } = readStatus(backupStatus, path);
+  const row = [hash.toString(16), String(revision), String(totalKeys), humanBytes(totalSize)];
+  return {
+    simple: () => [`${row.join(', ')}\n`],
+    fields: () => [
+      `"Hash" : ${hash}\n"Revision" : ${revision}\n"Keys" : ${totalKeys}\n"Size" : ${totalSize}\n`,
+    ],
+    json: () => ({ hash, revision, totalKey: totalKeys, totalSize }),
+    table: () => ({ head: ['HASH', 'REVISION', 'TOTAL KEYS', 'TOTAL SIZE'], rows: [row] }),
+  };
+};
 
 /** Words a missing file as etcdctl does, and returns other errors unchanged. */
 function fileFailure(operation: string, path: string, error: unknown): unknown {

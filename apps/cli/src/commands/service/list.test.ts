@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Instance } from '@muster/contract';
-import { tabulateServices } from './service.ts';
+import { countInstances, tabulateServices } from './list.ts';
 
 test('the list of services reads each instance a few times, however many services there are', () => {
   let reads = 0;
@@ -13,7 +13,7 @@ test('the list of services reads each instance a few times, however many service
     },
   }));
 
-  const rows = tabulateServices(instances as Instance[]).json?.() as unknown[];
+  const rows = tabulateServices(countInstances(instances as Instance[])).json?.() as unknown[];
   assert.equal(rows.length, 500);
   assert.deepEqual(rows[499], { name: 's499', instances: 2, up: 1, draining: 1 });
   assert(reads <= 2 * instances.length, `${reads} reads`);
