@@ -3,6 +3,8 @@ import { spawnSync } from 'node:child_process';
 import { pathToFileURL } from 'node:url';
 import { build } from 'tsdown';
 import { bundleAssets } from './bundle-assets.ts';
+import { getBuiltinsDirectly } from './bundle-builtins.ts';
+import { PROGRAM_CHUNKS } from './bundle-chunks.ts';
 import { ROOT } from './repository.ts';
 
 type Bundle = {
@@ -14,14 +16,28 @@ type Bundle = {
   readonly format?: 'esm' | 'cjs';
   /** What is not bundled, but found in `node_modules`. */
   readonly dependencies: readonly string[];
+  /** The entries are programs, which export nothing and should start quickly. */
+  readonly isProgram?: boolean;
 };
 
-/** sketches-js loads this module only to encode a sketch, which Muster never does. It needs protobufjs without declaring that. */
-const omitSketchEncoding = {
-  name: 'omit-sketch-encoding',
+/**
+ * Leaves out the two modules that need protobufjs, which sketches-js does not even declare. It loads one only to encode a sketch, and
+ * grpc-js the other only for channelz and reports of load. Muster uses none of these.
+ */
+const omitProtobufjs = {
+  name: 'omit-protobufjs',
   load: {
-    filter: { id: /sketches-js[\\/].*proto[\\/]compiled\.js$/ },
+    filter: { id: /sketches-js[\\/].*proto[\\/]compiled\.js$|@grpc[\\/]proto-loader[\\/]build[\\/]/ },
     handler: () => 'module.exports = {};',
+  },
+};
+
+/** Runs undici's client of HTTP/2 when a connection needs it. It loads Node's HTTP/2, TLS and cryptography, which a plain request does not. */
+const deferUndiciHttp2 = {
+  name: 'defer-undici-http2',
+  transform: {
+    filter: { id: /undici[\\/]lib[\\/]dispatcher[\\/]client\.js$/ },
+    handler: (code: string) => code.replace(/require\('\.\/client-h2\.js'\)/, '(...values) => $&(...values)'),
   },
 };
 
@@ -52,7 +68,8 @@ const escapeWideCharacters = {
 };
 
 /** Resolves with the paths of the bundler's inputs. */
-export async function bundle({ entries, outDir, platform, format, dependencies }: Bundle): Promise<string[]> {
+export async function bundle(what: Bundle): Promise<string[]> {
+  const { entries, outDir, platform, format, dependencies, isProgram } = what;
   const isCommonJs = format === 'cjs';
   // A subpath belongs to its package: a bundled copy of it would not share the package's state.
   const external = new RegExp(`^(?:${['node:', ...dependencies.map((name) => `${name}(?:/|$)`)].join('|')})`);
@@ -72,15 +89,19 @@ export async function bundle({ entries, outDir, platform, format, dependencies }
     alias: { 'jsonc-parser': 'jsonc-parser/lib/esm/main.js' },
     plugins: [
       bundleAssets({ emit: !isCommonJs }),
-      omitSketchEncoding,
+      omitProtobufjs,
+      deferUndiciHttp2,
       inlineVersion,
+      !isCommonJs && getBuiltinsDirectly,
       !isCommonJs && escapeWideCharacters,
     ],
     // Keep names readable and stable, since they appear in stack traces and editors.
     hash: false,
+    inputOptions: isProgram ? { preserveEntrySignatures: false } : {},
     outputOptions: (options, _, { cjsDts }) => ({
       ...options,
       minifyInternalExports: false,
+      ...(isProgram && { codeSplitting: { groups: PROGRAM_CHUNKS } }),
       // Jest's default mode has no `import()`.
       dynamicImportInCjs: false,
       // The ES bundle and the types have the same comments. In a program, the comments would only take memory.

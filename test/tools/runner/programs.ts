@@ -23,6 +23,7 @@ export async function bundlePrograms(): Promise<string> {
     entries: Object.fromEntries(Object.entries(ENTRIES).map(([name, file]) => [name, join(ROOT, file)])),
     outDir,
     platform: 'node',
+    isProgram: true,
     // Native modules cannot be bundled.
     dependencies: ['@node-rs/bcrypt', 'lmdb'],
   });

@@ -36,6 +36,7 @@ export async function buildPackage(what: Published, into: string): Promise<strin
     ),
     outDir: dist,
     platform,
+    isProgram: what.bin !== undefined,
     dependencies: [...dependencies, ...peers, ...Object.keys(vendored)],
   };
   const inputs = await bundle(sources);
