@@ -31,14 +31,23 @@ for (const renewLease of [7n, 0n]) {
   });
 }
 
-test('a read renews nothing for another lease or key, without a read index, or on a follower', async () => {
+test('a read renews nothing for another lease, key or revision, or on a follower', async () => {
   const { cluster, leader, read, isRenewed } = await setup();
   const { revision } = await read({ renewLease: 8n });
   const follower = cluster.members.find((m) => m !== leader);
-  for (const request of [{ renewLease: 8n }, { key: utf8('aa') }, { serializable: true }, { revision }])
+  for (const request of [{ renewLease: 8n }, { key: utf8('aa') }, { revision }])
     assert.equal((await read(request)).renewedSeconds, undefined);
-  assert.equal((await read({}, follower)).renewedSeconds, undefined);
+  for (const serializable of [false, true])
+    assert.equal((await read({ serializable }, follower)).renewedSeconds, undefined);
   assert.equal(await isRenewed(), false);
+});
+
+test('a serializable read renews only just after a majority has confirmed the leader', async () => {
+  const { cluster, read } = await setup();
+  await read({ renewLease: 8n });
+  assert.equal((await read({ serializable: true })).renewedSeconds, 60);
+  await cluster.run(250);
+  assert.equal((await read({ serializable: true })).renewedSeconds, undefined);
 });
 
 test('a read renews nothing for a client that may not renew the lease', async () => {

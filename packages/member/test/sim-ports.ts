@@ -311,6 +311,10 @@ export class SimTransport implements PeerTransport {
     return this.#network.up(this.id, peer) ? 10_000 : undefined;
   }
 
+  isCurrent(peer: NodeId): boolean {
+    return this.#network.up(this.id, peer);
+  }
+
   close(done: () => void): void {
     this.closed = true;
     this.#clock.defer(done);

@@ -123,7 +123,7 @@ describe('the handshake', () => {
     assert.equal(refusal({}), undefined);
     assert.match(
       refusal({ versionMin: 7, versionMax: 8 })?.reason ?? '',
-      /speaks peer protocol 7 to 8, this member speaks 2 to 2/,
+      /speaks peer protocol 7 to 8, this member speaks 2 to 3/,
     );
     assert.match(refusal({ versionMin: 1, versionMax: 1 })?.reason ?? '', /upgrade the older one/);
     assert.match(

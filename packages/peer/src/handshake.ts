@@ -8,8 +8,9 @@ import { PEER_LIMITS } from './limits.ts';
 /**
  * The newest and the oldest supported version of the peer protocol. Two members connect if their ranges overlap.
  * A release speaks the version of the release before it, and none that is older.
+ * From version 3 on, a new leader allows for renewals that its predecessor answers without a round.
  */
-export const PROTOCOL_VERSION = 2;
+export const PROTOCOL_VERSION = 3;
 export const PROTOCOL_VERSION_MIN = 2;
 
 export const MAGIC = 0x5253_554d; // "MUSR"

@@ -42,6 +42,8 @@ type State =
       readonly sinceMs: number;
       readonly queue: Queue;
       readonly processId: bigint;
+      /** The version of the protocol that both sides speak. */
+      readonly version: number;
     }
   | { readonly at: 'closed' };
 
@@ -115,6 +117,10 @@ export class Outbound {
 
   get connectedForMs(): number | undefined {
     return this.#state.at === 'up' ? this.#env.clock.nowMs() - this.#state.sinceMs : undefined;
+  }
+
+  get isCurrent(): boolean {
+    return this.#state.at === 'up' && this.#state.version === PROTOCOL_VERSION;
   }
 
   stats(): PeerStats {
@@ -317,8 +323,8 @@ export class Outbound {
     link.trust();
     const batch = new ByteWriter({ pooling: true });
     const queue: Queue = { bytes: 0, messages: 0, batch, batchMessages: 0, flushing: false };
-    const { processId } = welcome;
-    this.#state = { at: 'up', url, link, sinceMs: clock.nowMs(), queue, processId };
+    const { processId, version } = welcome;
+    this.#state = { at: 'up', url, link, sinceMs: clock.nowMs(), queue, processId, version };
     this.#problem = '';
     log.info({ peer: idText(this.peer), version: welcome.serverVersion }, 'connected to peer');
     this.#report('connected');

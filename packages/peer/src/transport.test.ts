@@ -57,6 +57,7 @@ describe('the peer transport', () => {
       const [stats] = (a as Station).transport.peerStats();
       assert.ok((stats?.sentBytes ?? 0) < 40_000, `${stats?.sentBytes} bytes for 1000 heartbeats`);
       assert.ok((a?.transport.connectedForMs(2n) ?? -1) >= 0);
+      assert.deepEqual([a?.transport.isCurrent(2n), a?.transport.isCurrent(3n)], [true, false]);
     });
   });
 

@@ -184,6 +184,10 @@ export class TcpPeerTransport implements PeerTransport {
     return this.#outbound.get(peer)?.connectedForMs;
   }
 
+  isCurrent(peer: NodeId): boolean {
+    return this.#outbound.get(peer)?.isCurrent ?? false;
+  }
+
   /** Sends a goodbye to every peer. No events are emitted afterwards. */
   close(done: () => void): void {
     assert(!this.#closed, 'closed twice');

@@ -59,6 +59,11 @@ export class RaftNode {
     return this.#s.leader;
   }
 
+  /** The highest index that this node knows to be committed. No Ready may have handed it out yet. */
+  get commitIndex(): number {
+    return this.#s.log.committed;
+  }
+
   get confState(): ConfState {
     return this.#s.conf;
   }

@@ -77,7 +77,8 @@ test('a heartbeat is one call of a store that renews with the read, and is refus
     const renewed = await member.heartbeat(A, beat, {});
     assert.deepEqual([renewed.lease, renewed.ttlSeconds, renewed.modRevision], [lease, 30, modRevision]);
   }
-  assert.deepEqual([reads.mock.callCount(), renewals.mock.callCount()], [3, 0]);
+  const areLocal = reads.mock.calls.map(({ arguments: [request] }) => request?.serializable === true);
+  assert.deepEqual([areLocal, renewals.mock.callCount()], [[true, true, false], 0]);
   for (const leaseId of ['8', '0']) {
     await assert.rejects(member.heartbeat(A, { leaseId }, {}), { code: 'CONFLICT' });
     assert.notEqual(reads.mock.calls.at(-1)?.arguments[0]?.renewLease, 0n);

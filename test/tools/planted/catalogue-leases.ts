@@ -2,12 +2,54 @@
 import type { Planted } from './planted.ts';
 
 const LESSOR = 'packages/member/src/leases/lessor.ts';
+const CONFIRMATION = 'packages/member/src/requests/confirmation.ts';
 const QUEUE = 'packages/kv/src/recipes/wait-queue.ts';
 
 /** The time in which a lessor did not run counts too. Otherwise it is a second defence that hides some bugs. */
 const STALLS_COUNT = { file: LESSOR, find: 'if (stalledMs > 0) {', replace: 'if (false) {' };
 
+/** A leader is replaced at once without noticing it, and clients go on renewing there. */
+const TWO_LEADERS = ['--workloads', 'stragglers', '--faults', 'resetLeader'];
+const OVERLAP =
+  'Gray, Cheriton, "Leases" (SOSP 1989), section 5; etcd-io/etcd#15247: a deposed leader renewed leases';
+
 export const LEASES: readonly Planted[] = [
+  {
+    id: 'confirmation-never-gets-old',
+    what: 'A leader renews leases without a round for as long as it takes itself for the leader.',
+    source: OVERLAP,
+    edits: [{ file: CONFIRMATION, find: 'return ageMs < limits.confirmationMs;', replace: 'return true;' }],
+    oracle: ['lease'],
+    options: TWO_LEADERS,
+  },
+  {
+    id: 'new-leader-adds-no-time',
+    what: 'A new leader gives a lease only its TTL, although its predecessor may still renew it.',
+    source: OVERLAP,
+    edits: [{ file: LESSOR, find: 'seconds * 1000 + addedMs', replace: 'seconds * 1000' }],
+    oracle: ['lease'],
+    options: TWO_LEADERS,
+  },
+  {
+    id: 'renewal-drops-the-added-time',
+    what: 'A renewal at a new leader takes back the time that it had added for its predecessor.',
+    source: OVERLAP,
+    edits: [
+      { file: LESSOR, find: 'const forMs = Math.max(ttlMs, keptMs);', replace: 'const forMs = ttlMs;' },
+    ],
+    oracle: ['lease'],
+    options: TWO_LEADERS,
+  },
+  {
+    id: 'previous-release-trusted-to-add-time',
+    what: 'A leader renews leases without a round although a member of the previous release may succeed it.',
+    source: OVERLAP,
+    edits: [
+      { file: CONFIRMATION, find: 'member === id || options.transport.isCurrent(member)', replace: 'true' },
+    ],
+    oracle: ['lease'],
+    options: TWO_LEADERS,
+  },
   {
     id: 'lease-expired-by-a-former-leader',
     what: 'What a leader concluded about time reaches the log through its successor.',

@@ -227,8 +227,12 @@ export class SimCluster {
     if (joining === 'unknown') return this.#end(node, life);
     const { process, snapshots } = life;
     const { scheduler, network, settings } = this;
+    const isFormer = new Prng(`release ${settings.seed} ${node.id} ${node.lives}`).chance(
+      settings.formerShare,
+    );
     const transport = new SimTransport({
       id: node.id,
+      isFormer,
       process,
       network,
       scheduler,
@@ -257,7 +261,8 @@ export class SimCluster {
       watchProgressMs: 500,
       // Time stands still within a simulated turn, so only a budget of 0 ms makes watchers fall behind under load.
       ...(limits.applyBatchMax === 8 && { watchLimits: { sinksPerCheck: 2 } }),
-      limits,
+      // The previous release renews no lease without a round, and does not expect that of its predecessor.
+      limits: isFormer ? { ...limits, confirmationMs: 0 } : limits,
       clock: process,
       scheduler: slowScheduler(process, settings.turnMs),
       prng: new Prng(this.#prng.uint32()),

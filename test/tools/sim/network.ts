@@ -99,6 +99,19 @@ export class SimNetwork {
     });
   }
 
+  /** The connections of a member that lives are reset, as by a firewall, so that its peers take it for dead. */
+  reset(id: bigint): void {
+    for (const [other, transport] of this.#transports) {
+      const pair = this.#pair(id, other);
+      if (other === id || !pair.up) continue;
+      this.#lose(pair);
+      this.#scheduler.at(this.#delayMs(), () =>
+        transport.deliver({ type: 'disconnected', peer: id, reset: true }),
+      );
+      this.#dial(id, other);
+    }
+  }
+
   /** `by` has heard that the other is a member no longer: it hangs up, and says why when it is called again. */
   expel(by: bigint, other: bigint): void {
     const pair = this.#pair(by, other);
@@ -133,6 +146,10 @@ export class SimNetwork {
   connectedForMs(a: bigint, b: bigint): number | undefined {
     const pair = this.#pair(a, b);
     return pair.up ? this.#scheduler.now - pair.sinceMs : undefined;
+  }
+
+  isCurrent(from: bigint, peer: bigint): boolean {
+    return this.#pair(from, peer).up && this.#transports.get(peer)?.isFormer === false;
   }
 
   /** Whether nothing stands between the two now. */

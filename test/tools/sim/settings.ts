@@ -30,6 +30,8 @@ export type Settings = {
   readonly clockDrift: number;
   /** The sets of limits that members start with, which stand in for different releases. */
   readonly limits: readonly Partial<MemberLimits>[];
+  /** The share of processes that run the previous release, as during an upgrade or its rollback. */
+  readonly formerShare: number;
   /** etcd's flag of this name. */
   readonly strictReconfigCheck: boolean;
   /** How long a turn of the event loop takes in which a long read goes on. */
@@ -70,6 +72,7 @@ export function settingsOf(seed: number): Settings {
     segmentBytes: prng.pick([4096, 8192, 32_768]),
     clockDrift: prng.chance(0.6) ? 0 : 0.1,
     limits: [limitsOf(prng), limitsOf(prng)],
+    formerShare: new Prng(`releases ${seed}`).pick([0, 0, 0, 0.5]),
     strictReconfigCheck: own.chance(0.6),
     turnMs: own.pick([0, 1, 3]),
   };

@@ -12,6 +12,8 @@ type SnapshotMessage = Message & { readonly type: 'snapshot' };
 export class SimTransport implements PeerTransport {
   readonly id: bigint;
   readonly process: SimProcess;
+  /** The process stands for one of the previous release. */
+  readonly isFormer: boolean;
   removed: ReadonlySet<bigint> = new Set();
   readonly #network: SimNetwork;
   readonly #scheduler: Scheduler;
@@ -23,6 +25,7 @@ export class SimTransport implements PeerTransport {
   constructor(options: {
     readonly id: bigint;
     readonly process: SimProcess;
+    readonly isFormer: boolean;
     readonly network: SimNetwork;
     readonly scheduler: Scheduler;
     readonly snapshots: SimSnapshots;
@@ -30,6 +33,7 @@ export class SimTransport implements PeerTransport {
   }) {
     this.id = options.id;
     this.process = options.process;
+    this.isFormer = options.isFormer;
     this.#network = options.network;
     this.#scheduler = options.scheduler;
     this.#snapshots = options.snapshots;
@@ -88,6 +92,10 @@ export class SimTransport implements PeerTransport {
 
   connectedForMs(peer: bigint): number | undefined {
     return this.#network.connectedForMs(this.id, peer);
+  }
+
+  isCurrent(peer: bigint): boolean {
+    return this.#network.isCurrent(this.id, peer);
   }
 
   close(done: () => void): void {

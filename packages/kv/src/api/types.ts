@@ -43,8 +43,9 @@ export type RangeRequest = {
   /** The caller ignores `count`, so the read may stop at its limit. This is Muster's extension; etcd still counts. */
   readonly uncounted?: boolean;
   /**
-   * Asks a linearizable read of one key to renew the key's lease too, if it has this id, or any id for 0. This is Muster's
+   * Asks a read of one key to renew the key's lease too, if it has this id, or any id for 0. This is Muster's
    * extension, which only a leader that can do so at once follows. Without `renewedSeconds`, the caller renews the lease itself.
+   * A serializable read that has renewed the lease misses at most what a new leader has just committed.
    */
   readonly renewLease?: bigint;
   readonly minModRevision?: number;

@@ -1,4 +1,4 @@
-import { mark } from '@muster/base';
+import { mark, orElse } from '@muster/base';
 import { formatEpoch, KvError } from '@muster/contract';
 import { changesPermissions, type EtcdCallOptions, type Principal } from '@muster/kv';
 import { hasLoginEnded } from '../apply/ended-logins.ts';
@@ -57,6 +57,14 @@ export class Authenticator {
       this.#knowsPermissions = true;
       return this.#ofCredentials(options);
     });
+  }
+
+  /** Returns `undefined` where `identify` would wait or refuse the client. */
+  identifyAtOnce(options: EtcdCallOptions): Principal | undefined {
+    const origin = orElse(() => this.identify(options), undefined);
+    if (!(origin instanceof Promise)) return origin;
+    origin.catch(() => {});
+    return undefined;
   }
 
   /** Until a new member has applied its own addition, its state says nothing about the cluster's data or permissions. */

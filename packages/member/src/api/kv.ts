@@ -98,7 +98,8 @@ function readShort(member: Member, request: RangeRequest, origin: Principal): Wi
 
 /**
  * Follows `renewLease`, and returns the lease's TTL, or 0 if it was not renewed. A renewal needs a leader that a majority has
- * confirmed since the request arrived, and the read index of a linearizable read is that confirmation.
+ * confirmed. A linearizable read has its read index for that. A serializable one needs a recent confirmation, and must see all
+ * that is committed.
  */
 function renewWithRead(
   member: Member,
@@ -107,7 +108,8 @@ function renewWithRead(
   origin: Principal,
 ): number {
   const { renewLease, serializable, revision } = request;
-  if (renewLease === undefined || serializable || revision || !member.lessor.primary) return 0;
+  if (renewLease === undefined || revision || !member.lessor.primary) return 0;
+  if (serializable && member.reads.recentIndex !== member.applied) return 0;
   if (lease === 0n || (renewLease !== 0n && renewLease !== lease)) return 0;
   try {
     checkLease(member.machine.auth, origin, member.machine.leases, lease);

@@ -72,8 +72,10 @@ export function leaseService(calls: Calls) {
 
     async leaseKeepAlive({ id }, options = {}) {
       const permit = () => permitRenewal(calls, id, options);
-      const { ttlSeconds } = await askLeader(calls, { type: 'keepAlive', id }, options, permit);
-      return calls.withHeader({ id, ttlSeconds });
+      const ttlSeconds =
+        renewHere(calls, id, options) ||
+        (await askLeader(calls, { type: 'keepAlive', id }, options, permit)).ttlSeconds;
+      return { id, ttlSeconds, header: member.header(member.machine.currentRevision) };
     },
 
     async leaseTimeToLive({ id, keys: withKeys }, options = {}) {
@@ -119,6 +121,19 @@ function listLeases(calls: Calls, options: EtcdCallOptions) {
   }
   return calls.permitRead(options, false, checkUser, (origin) =>
     calls.inSlices(options, (machine) => list(machine, origin)),
+  );
+}
+
+/** Returns the lease's TTL if this member leads and can renew it without any wait. Otherwise it returns 0, whatever the reason. */
+function renewHere(calls: Calls, id: bigint, options: EtcdCallOptions): number {
+  const { isLeader, callHandler } = calls.member;
+  if (!isLeader || !callHandler.isRecentlyConfirmed) return 0;
+
+  calls.admit(options);
+  const origin = calls.gate.identifyAtOnce(options);
+  if (origin === undefined) return 0;
+  return callHandler.renewAtOnce(
+    origin === 'internal' ? { type: 'keepAlive', id } : { type: 'keepAlive', id, origin },
   );
 }
 

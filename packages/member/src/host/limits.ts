@@ -43,6 +43,11 @@ export const DEFAULT_LIMITS = {
   leaseExpiryWeightMax: 1000,
   /** An overdue instance is kept this much longer for every other overdue instance: see `GracePeriod`. */
   leaseGraceMs: 50,
+  /**
+   * A leader renews leases without a round for this long after a majority has confirmed it: see `Confirmation`. Members rely
+   * on each other's value, so it belongs to the version of the peer protocol.
+   */
+  confirmationMs: 250,
   /** An unrenewed lease's remaining time enters the log this often. */
   leaseCheckpointMs: 10_000,
   /** One checkpoint command covers at most this many leases (etcd: 1000). */

@@ -88,6 +88,8 @@ export interface PeerTransport {
   sendSnapshot(to: NodeId, message: SnapshotMessage, name: string, done: (error?: Error) => void): void;
   /** Milliseconds since the connection came up, or `undefined` when it is down. */
   connectedForMs(peer: NodeId): number | undefined;
+  /** Whether the peer is connected, and speaks the newest version of the protocol that this member speaks. */
+  isCurrent(peer: NodeId): boolean;
   close(done: () => void): void;
 }
 

@@ -168,6 +168,17 @@ describe('lessor', () => {
     assert.equal(log.length, 0, 'one that is gone is not ended again');
   });
 
+  test('a renewal at a new leader keeps the time in which its predecessor may still renew the lease', () => {
+    const { leases, lessor, log, pass } = harness();
+    leases.grant(1n, 2);
+    lessor.promote();
+    assert.equal(lessor.renewWithoutWrite(1n), 2);
+    pass(2400);
+    assert.equal(log.length, 0);
+    pass(200);
+    assert.equal(log[0]?.command.type, 'leaseRevoke');
+  });
+
   test('a new leader starts many leases over several event-loop iterations, and serves each at once', (t) => {
     const { leases, lessor, clock, log, pass } = harness();
     for (let id = 1n; id <= 10_000n; id++) leases.grant(id, id === 9999n ? 2 : 60);

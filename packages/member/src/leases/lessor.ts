@@ -44,6 +44,9 @@ const UNCHECKED_SHARE = 0.01;
 /** An instance with at most this TTL gets no checkpoint, which would turn the renewals of a late fleet into writes. */
 const UNCHECKED_TTL_MS = 60_000;
 
+/** The clock of a new leader may run this many times as fast as its predecessor's. */
+const CLOCK_RATE_RATIO_MAX = 2;
+
 const NOT_OWED = { sinceMs: 0, untilMs: 0 };
 
 const slotOf = (atMs: number): number => Math.floor(atMs / SLOT_MS);
@@ -63,8 +66,9 @@ const SORTED_MAX = 10_000;
 /**
  * Keeps the deadlines of leases, on the leader only. The replicated state has no clock, so an expiry enters the log as
  * a revoke. As in etcd, a new leader gives every lease its checkpointed or full TTL plus one election timeout, so that
- * a leader change ends no lease early. All proposals use `proposeAsLeader`, because a deposed leader does not know of
- * renewals at its successor. Time in which the leader did not run does not count, since it could not hear any holder.
+ * a leader change ends no lease early. Its predecessor may still renew leases for a moment (`Confirmation`), so no TTL
+ * of an inherited lease begins before that moment is over. All proposals use `proposeAsLeader`, because a deposed leader does not
+ * know of renewals at its successor. Time in which the leader did not run does not count, since it could not hear any holder.
  */
 export class Lessor {
   readonly #member: Requesting;
@@ -78,6 +82,8 @@ export class Lessor {
   #inherited: Iterator<LeaseRecord> | undefined;
   /** The time of the checkpoint that was postponed last. */
   #postponedToMs = 0;
+  /** By this time every earlier leader has stopped renewing leases. */
+  #aloneFromMs = 0;
   #primary = false;
   #checkpointing = false;
   /** The last index of the log at some moment, until it is committed. */
@@ -103,8 +109,14 @@ export class Lessor {
   promote(): void {
     this.#primary = true;
     this.#clear();
+    this.#aloneFromMs = this.#nowMs() + this.#overlapMs;
     this.#inherited = this.#member.machine.leases.all()[Symbol.iterator]();
     this.#inheritSome(STARTED_AT_ONCE);
+  }
+
+  /** For how long an earlier leader may go on renewing leases, by this member's clock. */
+  get #overlapMs(): number {
+    return CLOCK_RATE_RATIO_MAX * this.#member.limits.confirmationMs;
   }
 
   /** A million leases take a second, so this continues in later iterations. Starting their time later is safe. */
@@ -131,7 +143,8 @@ export class Lessor {
     if (!lease) return known;
     if (lease.remainingTtlSeconds > 0) mark('member: new-leader-goes-by-a-checkpoint');
     const seconds = lease.remainingTtlSeconds > 0 ? lease.remainingTtlSeconds : lease.ttlSeconds;
-    const deadline = this.#start(id, lease.ttlSeconds, '', seconds * 1000 + this.#member.options.electionMs);
+    const addedMs = Math.max(this.#member.options.electionMs, this.#overlapMs);
+    const deadline = this.#start(id, lease.ttlSeconds, '', seconds * 1000 + addedMs);
     deadline.isInherited = true;
     return deadline;
   }
@@ -397,11 +410,14 @@ export class Lessor {
   #restart(deadline: Deadline): void {
     const { id, granter, ttlMs, next, graceUntilMs, checkpointed, renewing } = deadline;
     const isTimely = next !== undefined && graceUntilMs === 0 && !checkpointed && renewing === 0;
-    if (!isTimely) return void this.#start(id, ttlMs / 1000, granter);
-
     const now = this.#nowMs();
+    // An earlier leader may answer another renewal after this one, so the time that was added for that stays.
+    const keptMs = Math.min(deadline.expiresMs, this.#aloneFromMs + ttlMs) - now;
+    const forMs = Math.max(ttlMs, keptMs);
+    if (!isTimely) return void this.#start(id, ttlMs / 1000, granter, forMs);
+
     this.#slots.remove(deadline);
-    deadline.expiresMs = now + ttlMs;
+    deadline.expiresMs = now + forMs;
     deadline.heldUntilMs = now;
     deadline.isInherited = false;
     deadline.checkpointDueMs = now + this.#uncheckedMs(ttlMs);

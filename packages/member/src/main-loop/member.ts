@@ -39,7 +39,8 @@ export class Member extends MemberState {
   readonly leadership: LeadershipTransfer = new LeadershipTransfer(this);
   readonly proposer: Proposer = new Proposer(this, this.leadership);
   readonly reads: ReadBarrier = new ReadBarrier(this);
-  readonly memberCalls: MemberCalls = new MemberCalls(this, new PeerCallHandler(this));
+  readonly callHandler: PeerCallHandler = new PeerCallHandler(this);
+  readonly memberCalls: MemberCalls = new MemberCalls(this, this.callHandler);
   readonly lessor: Lessor = new Lessor(this);
   readonly joinCheck: JoinCheck = new JoinCheck(this);
   readonly membership: Membership = new Membership(this);

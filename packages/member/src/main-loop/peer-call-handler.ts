@@ -14,8 +14,8 @@ type Done = (answer: MemberAnswer) => void;
 type LeaderCall = LeaseCall | Extract<MemberCall, { type: 'learnerReady' }>;
 
 /**
- * Answers calls from members, including this one. Only the leader answers about leases. Like etcd 3.6 it first confirms
- * its leadership with a read-index round, so that a deposed leader renews nothing. Many renewals share one round.
+ * Answers calls from members, including this one. Only the leader answers about leases. It first confirms its leadership
+ * with a read-index round, which many calls share. A renewal that succeeds without a write needs only a recent `Confirmation`.
  */
 export class PeerCallHandler {
   readonly #member: Member;
@@ -31,6 +31,27 @@ export class PeerCallHandler {
       { ...LIMITS.renewalChecks, capacity: member.limits.forwardedMax },
       member.clock,
     );
+  }
+
+  /** Whether renewals need no round now. The committed entries must also have reached the queue, where `#outlastsQueue` looks. */
+  get isRecentlyConfirmed(): boolean {
+    const { reads, lessor, committed } = this.#member;
+    const index = reads.recentIndex;
+    return index !== undefined && index <= committed && lessor.primary;
+  }
+
+  /**
+   * Renews a lease that needs nothing but a confirmation, which the caller has. Returns its TTL, or 0 if the renewal has to be a
+   * call of its own. Only such a call is refused, or told that its lease is gone.
+   */
+  renewAtOnce(renewal: Renewal, isChecked = false): number {
+    const mayRenew = (isChecked || this.#passesQuickCheck(renewal)) && this.#outlastsQueue(renewal.id);
+    return mayRenew ? this.#member.lessor.renewWithoutWrite(renewal.id) : 0;
+  }
+
+  #passesQuickCheck(renewal: Renewal): boolean {
+    const hasTime = typeof renewal.origin !== 'object' || this.#member.scheduler.queues.renewal.hasTime();
+    return hasTime && !this.#refusal(renewal);
   }
 
   answer(call: MemberCall, done: Done): void {
@@ -63,22 +84,19 @@ export class PeerCallHandler {
 
   /** Renews the leases that need nothing but the confirmation. The others are skipped, so that none waits for another. */
   #renewAll(renewals: readonly Renewal[], done: Done): void {
-    const { lessor, reads, scheduler } = this.#member;
+    const { lessor, reads } = this.#member;
     if (!lessor.primary) return done({ type: 'error', code: 'NOT_LEADER' });
-    const check = (renewal: Renewal): boolean =>
-      (typeof renewal.origin !== 'object' || scheduler.queues.renewal.hasTime()) && !this.#refusal(renewal);
-    const permitted = new Set(renewals.filter(check));
+    const permitted = new Set(renewals.filter((renewal) => this.#passesQuickCheck(renewal)));
     for (const { id } of permitted) lessor.holdForRenewal(id);
     const isUnchanged = this.#sinceNow();
-    const renew = (renewal: Renewal): number => {
-      const isPermitted = permitted.has(renewal) && (isUnchanged() || check(renewal));
-      return isPermitted && this.#outlastsQueue(renewal.id) ? lessor.renewWithoutWrite(renewal.id) : 0;
-    };
+    const renew = (renewal: Renewal): number =>
+      permitted.has(renewal) ? this.renewAtOnce(renewal, isUnchanged()) : 0;
     const confirmed = (error: KvError | undefined): void => {
       if (error || !lessor.primary) done({ type: 'error', code: error?.code ?? 'NOT_LEADER' });
       else done({ type: 'renewals', ttlSeconds: renewals.map(renew) });
     };
-    reads.wait(undefined, confirmed, { isUnaffected: () => true });
+    if (this.isRecentlyConfirmed) confirmed(undefined);
+    else reads.wait(undefined, confirmed, { isUnaffected: () => true });
   }
 
   /**

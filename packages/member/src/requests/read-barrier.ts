@@ -2,6 +2,7 @@ import { assert, InFlightMap, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { NONE } from '@muster/raft';
 import type { MemberState } from '../state/member-state.ts';
+import { Confirmation, type RoundStart } from './confirmation.ts';
 
 /** One linearizable read; `done` runs once it may read locally, or with the error. */
 type ReadWaiter = {
@@ -18,7 +19,13 @@ type ReadOptions = Partial<Pick<ReadWaiter, 'isUnaffected' | 'needsLeader'>>;
 /** The leader has room for the lease calls of this many members, so that those do not crowd out its own reads. */
 const MEMBERS = 7;
 
-type Round = { readonly context: number; readonly startedMs: number; readonly waiters: ReadWaiter[] };
+type Round = {
+  readonly context: number;
+  readonly startedMs: number;
+  /** It is set if this member began the round as the leader. */
+  readonly asLeader: RoundStart | undefined;
+  readonly waiters: ReadWaiter[];
+};
 
 /**
  * Makes reads linearizable (Raft thesis, section 6.4). All reads of one iteration of the main loop share a read-index
@@ -26,6 +33,7 @@ type Round = { readonly context: number; readonly startedMs: number; readonly wa
  */
 export class ReadBarrier {
   readonly #member: MemberState;
+  readonly #confirmation: Confirmation;
   #queued: ReadWaiter[] = [];
   readonly #rounds = new InFlightMap<Round>();
   /** These rounds know their index and wait for it to be applied. They are few, so a list is enough. */
@@ -35,11 +43,17 @@ export class ReadBarrier {
 
   constructor(member: MemberState) {
     this.#member = member;
+    this.#confirmation = new Confirmation(member);
     this.#context = member.firstRequestId();
   }
 
   get size(): number {
     return this.#count;
+  }
+
+  /** The commit index of a leader with a recent `Confirmation`. A successful renewal may take it for its read index. */
+  get recentIndex(): number | undefined {
+    return this.#confirmation.isRecent ? this.#member.raft.commitIndex : undefined;
   }
 
   /** Calls `done` once a local read is linearizable, or with the reason why it is not. */
@@ -65,7 +79,8 @@ export class ReadBarrier {
     const context = ++this.#context;
     const { soft, raft } = this.#member;
     if (!mayServe || soft.leader === NONE || !raft.readIndex(context).accepted) return;
-    this.#rounds.set(context, { context, startedMs: nowMs, waiters: this.#queued });
+    const asLeader = this.#confirmation.noteStart();
+    this.#rounds.set(context, { context, startedMs: nowMs, asLeader, waiters: this.#queued });
     this.#queued = [];
   }
 
@@ -76,6 +91,7 @@ export class ReadBarrier {
       return;
     }
     this.#rounds.delete(context);
+    if (round.asLeader) this.#confirmation.onConfirmed(round.asLeader);
     if (index <= applied) this.#complete(round.waiters, undefined);
     else {
       mark('member: read-waits-for-its-index');

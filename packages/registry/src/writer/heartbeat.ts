@@ -1,7 +1,7 @@
 /** The renewal of a registration by its owner, which may also report its health and its load. */
 
 import { type Heartbeat, leaseIdFromHex } from '@muster/contract';
-import type { KeyValue } from '@muster/kv';
+import type { KeyValue, RangeRequest } from '@muster/kv';
 import { checkWellFormed, decodeStored, type StoredInstance } from '@muster/services';
 import { diffHeartbeat, updateDocument } from '../store/instances.ts';
 import { awaitNextAttempt, type InstanceWrite, putIf, readInstance } from './compare-and-set.ts';
@@ -10,7 +10,7 @@ import { expired, takenOver, takesNoLease } from './errors.ts';
 import { renewIfLate } from './leases.ts';
 import type { Registered } from './register.ts';
 
-/** See `Registry.heartbeat`. At the leader, a heartbeat that reports nothing is one read, which also renews the lease. */
+/** See `Registry.heartbeat`. At the leader, a heartbeat that reports nothing is one local read, which also renews the lease. */
 export async function heartbeat(change: InstanceWrite, beat: Heartbeat): Promise<Registered> {
   const { context, writer, name, key, call } = change;
   checkWellFormed(beat);
@@ -20,7 +20,7 @@ export async function heartbeat(change: InstanceWrite, beat: Heartbeat): Promise
   const read = writer.isMember && own !== 0n ? { key, keysOnly: !hasReport, renewLease: own ?? 0n } : { key };
 
   for (let attempt = 0; ; await awaitNextAttempt(change, attempt++)) {
-    const { header, kvs, renewedSeconds } = await renewIfLate(change, own, context.api.range(read, call));
+    const { header, kvs, renewedSeconds } = await renewIfLate(change, own, readAndRenew(change, read));
     const kv = kvs[0];
     if (!kv) throw expired(name);
     if (kv.lease === 0n) throw (await isPermanent(change)) ? takesNoLease(name) : expired(name);
@@ -36,6 +36,18 @@ export async function heartbeat(change: InstanceWrite, beat: Heartbeat): Promise
     if (typeof outcome !== 'string')
       return { ...registered, header: outcome.header, modRevision: outcome.revision };
   }
+}
+
+/**
+ * Reads the instance's key linearizably, unless this member's own copy has been enough to renew its lease. A refusal must not
+ * go by that copy. Nor must a report, which is dropped if the document has it already.
+ */
+async function readAndRenew({ context, call }: InstanceWrite, read: RangeRequest) {
+  if (read.keysOnly) {
+    const local = await context.api.range({ ...read, serializable: true }, call).catch(() => undefined);
+    if (local?.renewedSeconds) return local;
+  }
+  return await context.api.range(read, call);
 }
 
 async function isPermanent(change: InstanceWrite): Promise<boolean> {

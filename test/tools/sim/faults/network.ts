@@ -65,6 +65,10 @@ export function cutOff(cluster: SimCluster, node: SimNode): void {
 export const NETWORK_FAULTS: Readonly<Record<string, Fault>> = {
   partition: (world) => separate(world, minority(world), world.prng.chance(0.3)),
   isolateLeader: (world) => separate(world, [world.leader], world.prng.chance(0.3)),
+  resetLeader: (world) => {
+    separate(world, [world.leader], false);
+    world.cluster.network.reset(world.leader.id);
+  },
   clog: (world) => separate(world, minority(world), true),
   oneWay: ({ cluster, node, prng, later }) => {
     const other = prng.pick(cluster.nodes);

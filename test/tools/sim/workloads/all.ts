@@ -7,6 +7,7 @@ import { LongReads } from './long-reads.ts';
 import { bulkWrites, bursts, compactions, leaderMoves } from './maintenance.ts';
 import { Caretaker, Changes } from './membership.ts';
 import { Register } from './register.ts';
+import { Stragglers } from './stragglers.ts';
 import { Tallies } from './tallies.ts';
 import { Watchers } from './watchers.ts';
 
@@ -14,6 +15,7 @@ import { Watchers } from './watchers.ts';
 export const WORKLOADS: Readonly<Record<string, WorkloadMaker>> = {
   register: { chance: 1, make: (cluster) => new Register(cluster) },
   lease: { chance: 0.5, make: (cluster) => new Leases(cluster) },
+  stragglers: { chance: 0.25, make: (cluster) => new Stragglers(cluster) },
   acts: { chance: 0.5, make: (cluster) => new LeaseTxns(cluster) },
   lock: { chance: 0.3, make: locks },
   election: { chance: 0.3, make: elections },

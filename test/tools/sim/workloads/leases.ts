@@ -6,7 +6,7 @@ import { Violation } from '../violation.ts';
 import type { Workload } from '../workload.ts';
 import { Calm } from './calm.ts';
 import { type KnownLease, LeaseRules } from './lease-rules.ts';
-import { leaseId, termOf } from './session.ts';
+import { leaseId, renewWithRead, termOf } from './session.ts';
 
 const CALL_MS = 4000;
 const PAUSE_MS = 300;
@@ -150,7 +150,8 @@ export class Leases implements Workload {
           ({ ttlSeconds }) => ttlSeconds === 0 || this.#fail(-lease.id, 'was renewed, but never granted'),
           () => {},
         );
-        return lease.keys.length % 2 === 0 ? renewWithRead(api, lease) : api.leaseKeepAlive({ id: lease.id });
+        const { id, keys } = lease;
+        return keys.length % 2 === 0 ? renewWithRead(api, id, keys[0] as string) : api.leaseKeepAlive({ id });
       },
       (answer) => {
         if (answer?.ttlSeconds === 0) return done(this.#isOver(lease, 'a renewal found it over'));
@@ -221,10 +222,4 @@ export class Leases implements Workload {
   #fail(id: bigint, text: string): void {
     this.#cluster.fail(new Violation('lease', `lease ${id.toString(16)} ${text}`));
   }
-}
-
-/** Renews as the heartbeat of an instance does. */
-async function renewWithRead(api: EtcdApi, { id, keys }: Lease): ReturnType<EtcdApi['leaseKeepAlive']> {
-  const { header, renewedSeconds } = await api.range({ key: utf8(keys[0] as string), renewLease: id });
-  return renewedSeconds ? { header, id, ttlSeconds: renewedSeconds } : api.leaseKeepAlive({ id });
 }

@@ -1,3 +1,5 @@
+import { utf8 } from '@muster/base';
+import type { EtcdApi } from '@muster/kv';
 import { LeaseTerm } from '../../../suites/model/lease-term.ts';
 import type { SimClient } from '../client.ts';
 
@@ -11,6 +13,19 @@ export function termOf({ cluster }: SimClient, ttlSeconds: number, sentAt: numbe
 /** Positive; 0 would let the member choose. */
 export function leaseId({ prng }: SimClient): bigint {
   return (prng.uint64() >> 1n) | 1n;
+}
+
+/** Renews as the heartbeat of an instance does. */
+export async function renewWithRead(
+  api: EtcdApi,
+  id: bigint,
+  key: string,
+): ReturnType<EtcdApi['leaseKeepAlive']> {
+  for (const serializable of [true, false]) {
+    const { header, renewedSeconds } = await api.range({ key: utf8(key), renewLease: id, serializable });
+    if (renewedSeconds) return { header, id, ttlSeconds: renewedSeconds };
+  }
+  return api.leaseKeepAlive({ id });
 }
 
 /** A lease that its client renews until it closes or leaves it. */
