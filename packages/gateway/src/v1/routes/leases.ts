@@ -1,6 +1,13 @@
 /** `/v1/leases`. An expired lease is reported as 410, where etcd answers with a TTL of 0 or -1. */
 import { sortInSteps } from '@muster/base';
-import { idToHex, KvError, leaseIdFromHex, type Problem, parseSeconds } from '@muster/contract';
+import {
+  idToHex,
+  type KeptAlive,
+  KvError,
+  leaseIdFromHex,
+  type Problem,
+  parseSeconds,
+} from '@muster/contract';
 import { ITEM_BYTES, LEASE_ID_BYTES } from '@muster/etcd';
 import type { EtcdCallOptions, ResponseHeader } from '@muster/kv';
 import { badRequest, toProblem } from '../../http/problem-details.ts';
@@ -16,8 +23,6 @@ import type { Handlers } from '../routing/router.ts';
 const RENEWED_AT_ONCE = 50;
 /** A batch of this size costs little more than any request, so it needs no permit. A whole fleet may share one address. */
 const SMALL_BATCH = 4;
-
-type Renewal = { readonly id: bigint; readonly ttl: number; readonly problem?: Problem | undefined };
 
 export const LEASE_HANDLERS = {
   async grantLease(context, request) {
@@ -72,7 +77,7 @@ export const LEASE_HANDLERS = {
       throw badRequest(`body /ids: at most ${context.limits.keepaliveIds} expected`);
     }
     const { results } = await renewLeases(context, ids, request.call);
-    const body = { results: lazyMap(results, (each) => ({ ...each, id: idToHex(each.id) })) };
+    const body = { results: lazyMap(results, (result) => result) };
     const headers = headerMap({ 'cache-control': 'no-store' });
     return streamedJson(context, request.hono, body, results.length * ITEM_BYTES, headers);
   },
@@ -89,53 +94,76 @@ function inHexOrder(a: bigint, b: bigint): number {
  * Throws if the token is refused or the client has left.
  */
 export async function renewLeases(context: V1Context, ids: readonly string[], call: EtcdCallOptions) {
-  const deadlineMs = context.clock.nowMs() + (call.timeoutMs ?? context.limits.deadlineMs);
-  const results: Renewal[] = [];
-  const { caller } = call;
-  const leftMs = () => Math.ceil(deadlineMs - context.clock.nowMs());
-  let revision = 0;
-  let latest: Problem | undefined;
-  const renewLease = async (text: string, timeoutMs: number): Promise<Renewal> => {
+  const renewals = new Renewals(context);
+  if (ids.length > SMALL_BATCH) await renewals.addWithPermits(ids, call);
+  else if (!call.caller?.aborted)
+    renewals.results = await Promise.all(ids.map((id) => renewals.renew(id, call)));
+  if (call.caller?.aborted) throw new KvError('CANCELED');
+  return renewals;
+}
+
+/** The renewals of one request. */
+class Renewals {
+  /** They have the order of the request. */
+  results: KeptAlive[] = [];
+  /** The store's newest revision in any answer. */
+  revision = 0;
+  readonly #context: V1Context;
+  #latest: Problem | undefined;
+
+  constructor(context: V1Context) {
+    this.#context = context;
+  }
+
+  async renew(text: string, call: EtcdCallOptions): Promise<KeptAlive> {
     const id = leaseId(text);
     try {
-      const { header, ttlSeconds } = await context.api.leaseKeepAlive({ id }, { ...call, timeoutMs });
-      revision = Math.max(revision, getRevision(header));
-      return { id, ttl: Math.max(0, ttlSeconds) };
+      const { header, ttlSeconds } = await this.#context.api.leaseKeepAlive({ id }, call);
+      this.revision = Math.max(this.revision, getRevision(header));
+      return { id: idToHex(id), ttl: Math.max(0, ttlSeconds) };
     } catch (error) {
       const problem = toProblem(error);
       // A refused token concerns the whole request, and clients log in again only after a 401.
       if (problem.status === 401) throw error;
       // Leases mostly fail alike, and then one copy of the problem is enough.
-      if (latest?.code !== problem.code || latest.detail !== problem.detail) latest = problem;
-      return { id, ttl: 0, problem: latest };
+      if (this.#latest?.code !== problem.code || this.#latest.detail !== problem.detail)
+        this.#latest = problem;
+      return { id: idToHex(id), ttl: 0, problem: this.#latest };
     }
-  };
-  const { scheduler } = context;
-  const yieldIfBusy = () => scheduler.queues.renewal.hasTime() || scheduler.yield(caller, 'renewal');
-  const renew = async () => {
-    // A store that refuses at once never makes this wait, so all queued batches would run in one iteration of the event loop.
-    await yieldIfBusy();
-    if (caller?.aborted || leftMs() <= 0) return [];
-    const some = ids.slice(results.length, results.length + RENEWED_AT_ONCE);
-    const timeoutMs = leftMs();
-    return Promise.all(some.map((text) => renewLease(text, timeoutMs)));
-  };
-  if (ids.length <= SMALL_BATCH && !caller?.aborted && leftMs() > 0)
-    results.push(...(await Promise.all(ids.map((text) => renewLease(text, leftMs())))));
-  while (results.length < ids.length && !caller?.aborted && leftMs() > 0) {
-    const renewing = context.renewalBatches.run(caller, renew, { timeoutMs: leftMs() }).catch(noneIfLate);
-    results.push(...(await renewing));
   }
-  // Batches that arrive together also run out of time together.
-  if (results.length < ids.length) await yieldIfBusy();
-  if (caller?.aborted) throw new KvError('CANCELED');
-  const late = results.length < ids.length ? toProblem(new KvError('TIMEOUT')) : undefined;
-  for (const text of ids.slice(results.length)) results.push({ id: leaseId(text), ttl: 0, problem: late });
-  return { results, revision };
+
+  async addWithPermits(ids: readonly string[], call: EtcdCallOptions): Promise<void> {
+    const { clock, limits, scheduler, renewalBatches } = this.#context;
+    const { results } = this;
+    const { caller } = call;
+    const deadlineMs = clock.nowMs() + (call.timeoutMs ?? limits.deadlineMs);
+    const leftMs = () => Math.ceil(deadlineMs - clock.nowMs());
+    const yieldIfBusy = () => scheduler.queues.renewal.hasTime() || scheduler.yield(caller, 'renewal');
+    const renewSome = async () => {
+      // A store that refuses at once never makes this wait, so all queued batches would run in one iteration of the event loop.
+      await yieldIfBusy();
+      if (caller?.aborted || leftMs() <= 0) return [];
+      const some = ids.slice(results.length, results.length + RENEWED_AT_ONCE);
+      const timed = { ...call, timeoutMs: leftMs() };
+      return Promise.all(some.map((text) => this.renew(text, timed)));
+    };
+    while (results.length < ids.length && !caller?.aborted && leftMs() > 0)
+      results.push(
+        ...(await renewalBatches.run(caller, renewSome, { timeoutMs: leftMs() }).catch(noneIfLate)),
+      );
+    if (results.length === ids.length) return;
+
+    // Batches that arrive together also run out of time together.
+    await yieldIfBusy();
+    if (caller?.aborted) return;
+    const problem = toProblem(new KvError('TIMEOUT'));
+    for (const text of ids.slice(results.length))
+      results.push({ id: idToHex(leaseId(text)), ttl: 0, problem });
+  }
 }
 
 /** A batch renews nothing if the time is up or the client has left before it gets its permit. */
-function noneIfLate(error: unknown): Renewal[] {
+function noneIfLate(error: unknown): KeptAlive[] {
   if (error instanceof KvError && (error.code === 'TIMEOUT' || error.code === 'CANCELED')) return [];
   throw error;
 }

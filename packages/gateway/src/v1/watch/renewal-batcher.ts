@@ -8,8 +8,8 @@ const LINGER_MS_MAX = 250;
 const BATCH_MAX = 128;
 
 /**
- * Starts the renewals of many sockets together. They then share one call to the leader and one confirmation of its
- * leadership, which are most of a renewal's cost. Each keeps its own token and limits.
+ * Starts the renewals of many sockets together. They then share one call to the leader, and their clients, which are answered
+ * together, send their next renewals together. Each keeps its own token and limits.
  */
 export class RenewalBatcher {
   readonly #context: V1Context;

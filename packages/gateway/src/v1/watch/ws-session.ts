@@ -15,7 +15,7 @@ import {
   type ServerFrame,
   WATCH_VERSION,
 } from '@muster/contract';
-import type { EtcdCallOptions } from '@muster/kv';
+import type { Caller, EtcdCallOptions } from '@muster/kv';
 import type { SocketClient } from '@muster/registry';
 import type { RawData, WebSocket } from 'ws';
 import { socketToken } from '../../http/credentials.ts';
@@ -287,8 +287,8 @@ export class WsSession {
     for (const frame of early) this.#handle(frame);
   }
 
-  #call(): EtcdCallOptions {
-    const call = this.#context.callOptions(undefined, this.#token, undefined, this.#self.address);
+  #call(caller?: Caller): EtcdCallOptions {
+    const call = this.#context.callOptions(undefined, this.#token, undefined, this.#self.address, caller);
     return this.#isPage ? { ...call, isPage: true } : call;
   }
 
@@ -337,15 +337,10 @@ export class WsSession {
     const { clock, limits } = this.#context;
     this.#isRenewing = true;
     try {
-      const call = { caller: abortedWhen(this.#hooks.clientId, () => this.#ended()), ...this.#call() };
+      const call = this.#call(abortedWhen(this.#hooks.clientId, () => this.#ended()));
       const { results, revision } = await this.#deps.renewals.renew(ids, lingerMs, call);
       if (this.#ended()) return;
-      const named = results.map(({ id, ttl, problem }) => ({
-        id: idToHex(id),
-        ttl,
-        ...(problem && { problem }),
-      }));
-      this.#data({ t: 'renewed', results: named });
+      this.#data({ t: 'renewed', results });
       // An early bookmark leaves in the same write, which spares both sides the heartbeat.
       if (revision === 0 || clock.nowMs() - this.#heartbeatAtMs < limits.heartbeatMs / 2) return;
       this.#scheduleHeartbeat();
