@@ -1,8 +1,9 @@
 export { type ChangeOptions, Configs } from './configs.ts';
 export { guardCopies } from './copies/write-guard.ts';
+export type { Instruction } from './readers/desired-state.ts';
 export { createVersionTag, namesVersion } from './readers/etags.ts';
 export type { Follower, FollowRequest } from './readers/follower.ts';
-export { type Departure, FIELDS_MAX, type Instruction } from './readers/subscription.ts';
+export { type Departure, FIELDS_MAX } from './readers/subscription.ts';
 export { TRIAL_LEASE_MS } from './readers/trial-leases.ts';
 export type { WriteOptions } from './store/drafting/commands.ts';
 export { type LayerId, type LayerSelection, listLayers, toLayerKey } from './store/layer-id.ts';

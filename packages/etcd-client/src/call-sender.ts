@@ -4,8 +4,9 @@ import type { Method } from '@muster/etcd';
 import type { EtcdCallOptions } from '@muster/kv';
 import type { EndpointBalancer } from './balancer.ts';
 import { CallFailure, canceled, deadlineExceeded } from './call-failure.ts';
-import type { EndpointChannel, Sending } from './channel.ts';
+import type { EndpointChannel } from './channel.ts';
 import { CLIENT_LIMITS } from './limits.ts';
+import type { Sending } from './options.ts';
 import type { TokenProvider } from './token-provider.ts';
 import { TokenVerifier } from './token-verifier.ts';
 

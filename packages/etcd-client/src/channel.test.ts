@@ -11,9 +11,9 @@ import { NodeClock } from '@muster/process';
 import { CertificateAuthority } from '../../../test/support/certificates.ts';
 import { recordFailure } from './call-sender.ts';
 import { CertificateProvider } from './certificate-provider.ts';
-import { type CallLimiter, EndpointChannel } from './channel.ts';
+import { EndpointChannel } from './channel.ts';
 import { parseEndpoint } from './endpoint.ts';
-import type { ClientTls } from './options.ts';
+import type { CallLimiter, ClientTls } from './options.ts';
 import { connectEtcd } from './remote-etcd.ts';
 
 const authority = new CertificateAuthority();

@@ -26,7 +26,7 @@ import { CallFailure, canceled, classifyFailure } from './call-failure.ts';
 import type { CertificateProvider } from './certificate-provider.ts';
 import type { MemberEndpoint } from './endpoint.ts';
 import { CLIENT_LIMITS } from './limits.ts';
-import type { EtcdConnectOptions } from './options.ts';
+import type { CallLimiter, EtcdConnectOptions, Sending } from './options.ts';
 
 /** grpc-js always sends a server name in its TLS hello, and Node 26 refuses to send an IP address as one. */
 const NO_SERVER_NAME = 'unnamed.muster.invalid';
@@ -36,21 +36,6 @@ const KV_PATH = '/etcdserverpb.KV/';
 /** The cheapest linearizable read. */
 export const PROBE = { key: Uint8Array.of(0), countOnly: true } as const;
 
-/** The metadata, deadline and signal of one attempt at a call. */
-export type Sending = {
-  readonly token?: string | undefined;
-  readonly impersonate?: string | undefined;
-  readonly requireLeader?: boolean | undefined;
-  readonly calls?: false | undefined;
-  /** If set, only the store with this epoch accepts the call. */
-  readonly epoch?: string | undefined;
-  /** The deadline in milliseconds from now, if there is one. */
-  readonly timeoutMs?: number | undefined;
-  readonly signal?: AbortSignal | undefined;
-  /** The client that is charged while a long response is decoded. */
-  readonly caller?: Caller | undefined;
-};
-
 /** A unary call or a renewal that is under way. */
 type OpenCall = {
   readonly mayMove: boolean;
@@ -59,14 +44,6 @@ type OpenCall = {
   /** Rejects the call and cancels it at the member. */
   giveUp(failure: CallFailure): void;
 };
-
-/** Runs `send` once the call has a permit, with what is left of its timeout. Throws a `KvError` if it gives up before. */
-export type CallLimiter = <A>(
-  method: Method,
-  request: unknown,
-  sending: Sending,
-  send: (sending: Sending) => Promise<A>,
-) => Promise<A>;
 
 type ChannelSettings = Omit<EtcdConnectOptions, 'endpoints'> & {
   readonly clock: Clock;

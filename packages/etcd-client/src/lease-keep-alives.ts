@@ -11,8 +11,9 @@ import {
   deadlineExceeded,
 } from './call-failure.ts';
 import type { CallSender } from './call-sender.ts';
-import type { EndpointChannel, Sending } from './channel.ts';
+import type { EndpointChannel } from './channel.ts';
 import { CLIENT_LIMITS, type ClientCounts } from './limits.ts';
+import type { Sending } from './options.ts';
 
 type Renewal = WithHeader<{ readonly id: bigint; readonly ttlSeconds: number }>;
 type Call = ClientDuplexStream<{ readonly id: bigint }, Renewal>;

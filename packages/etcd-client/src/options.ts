@@ -1,6 +1,6 @@
 import type { Clock, Log, Prng } from '@muster/base';
-import type { EtcdCallOptions } from '@muster/kv';
-import type { CallLimiter } from './channel.ts';
+import type { Method } from '@muster/etcd';
+import type { Caller, EtcdCallOptions } from '@muster/kv';
 import type { ClientCounts } from './limits.ts';
 
 /** Certificates and keys are in PEM format. */
@@ -76,3 +76,26 @@ export type EtcdConnectOptions = {
   /** Where the client writes what it does: pino's shape, fields first. */
   readonly log?: Log<'debug' | 'warn'>;
 };
+
+/** The metadata, deadline and signal of one attempt at a call. */
+export type Sending = {
+  readonly token?: string | undefined;
+  readonly impersonate?: string | undefined;
+  readonly requireLeader?: boolean | undefined;
+  readonly calls?: false | undefined;
+  /** If set, only the store with this epoch accepts the call. */
+  readonly epoch?: string | undefined;
+  /** The deadline in milliseconds from now, if there is one. */
+  readonly timeoutMs?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+  /** The client that is charged while a long response is decoded. */
+  readonly caller?: Caller | undefined;
+};
+
+/** Runs `send` once the call has a permit, with what is left of its timeout. Throws a `KvError` if it gives up before. */
+export type CallLimiter = <A>(
+  method: Method,
+  request: unknown,
+  sending: Sending,
+  send: (sending: Sending) => Promise<A>,
+) => Promise<A>;

@@ -2,8 +2,9 @@ import { addRecent, type Clock, waitAtMost } from '@muster/base';
 import { ERRORS, GrpcCode } from '@muster/contract';
 import { METHODS } from '@muster/etcd';
 import { CallFailure } from './call-failure.ts';
-import { type EndpointChannel, PROBE, type Sending } from './channel.ts';
+import { type EndpointChannel, PROBE } from './channel.ts';
 import { CLIENT_LIMITS } from './limits.ts';
+import type { Sending } from './options.ts';
 
 const LOCAL_PROBE = { ...PROBE, serializable: true } as const;
 /** etcd's default kind of token ends in the index of the login's log entry. */

@@ -7,5 +7,5 @@ export { encodeFields } from './hpack.ts';
 export { Http2Code } from './protocol.ts';
 export { CONNECTION_HEADERS, type Http2RequestHeaders } from './request-head.ts';
 export { ServerConnection } from './server-connection.ts';
-export type { RequestListener, ServerStream } from './server-stream.ts';
+export type { RequestListener, ServerStream, ServerStreamHost } from './server-stream.ts';
 export { shutDown } from './shutdown.ts';

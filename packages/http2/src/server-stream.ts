@@ -1,7 +1,10 @@
+import type { Http2Connection } from './connection.ts';
 import { Http2Code } from './protocol.ts';
 import type { Http2RequestHead, Http2RequestHeaders } from './request-head.ts';
-import type { ServerConnection } from './server-connection.ts';
 import { Http2Stream, type StreamListener } from './stream.ts';
+
+/** A `ServerConnection`, as its streams and their handlers see it. */
+export type ServerStreamHost = Http2Connection<ServerStream> & { readonly responseFrames: number };
 
 /** Receives the body of a request. */
 export type RequestListener = StreamListener & {
@@ -13,12 +16,12 @@ export type RequestListener = StreamListener & {
  * A request that has arrived, and its response. Set the listener before the handler returns. Without a listener the body is dropped,
  * and the stream is reset after the response.
  */
-export class ServerStream extends Http2Stream<ServerConnection, RequestListener> {
+export class ServerStream extends Http2Stream<ServerStreamHost, RequestListener> {
   readonly headers: Http2RequestHeaders;
   /** The headers as alternating names and values. */
   readonly rawHeaders: readonly string[];
 
-  constructor(connection: ServerConnection, id: number, head: Http2RequestHead, isRequestComplete: boolean) {
+  constructor(connection: ServerStreamHost, id: number, head: Http2RequestHead, isRequestComplete: boolean) {
     super(connection, id, { isInputComplete: isRequestComplete, isOutputComplete: false });
     this.headers = head.headers;
     this.rawHeaders = head.rawHeaders;

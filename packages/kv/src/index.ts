@@ -1,4 +1,5 @@
 export type * from './api/auth-api.ts';
+export type * from './api/call.ts';
 export type * from './api/etcd-api.ts';
 export type * from './api/types.ts';
 export {

@@ -87,7 +87,6 @@ export {
   serviceOfPrefix,
   serviceSpan,
   servicesPrefix,
-  toLaneNamespace,
   toOriginKey,
 } from './keys/service-keys.ts';
 export { listCalled } from './routing/called-instances.ts';
@@ -143,6 +142,7 @@ export {
   isPlainTcp,
   type StatusFacts,
   TOLERATED_ERROR_SHARE,
+  type Tone,
 } from './status/conditions.ts';
 export { findCrash, findOutageStart, needsEvents } from './status/outages.ts';
 export { compileSearch, toSearchWord } from './status/search.ts';

@@ -10,7 +10,7 @@ const PAIRS: Record<string, readonly string[]> = {
   // The SDK's entry for Node extends the type that its entry for browsers publishes.
   Client: [`${SDK}/client.ts`, `${SDK}/node/client-types.ts`],
   ConnectOptions: [`${SDK}/client.ts`, `${SDK}/node/connect.ts`],
-  RegisterOptions: [`${SDK}/node/registration/register.ts`, `${SDK}/services/services.ts`],
+  RegisterOptions: [`${SDK}/node/registration/register-options.ts`, `${SDK}/services/services.ts`],
   Registration: [`${SDK}/node/registration/register.ts`, `${SDK}/services/services.ts`],
   ServiceView: [`${SDK}/node/client-types.ts`, `${SDK}/services/service-view.ts`],
   Services: [`${SDK}/node/client-types.ts`, `${SDK}/services/services.ts`],

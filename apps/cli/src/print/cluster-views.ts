@@ -2,7 +2,8 @@ import { idText } from '@muster/base';
 import type { Alarm, HashKvResult, MemberInfo, StatusResult, WithHeader } from '@muster/kv';
 import { type GoValue, goQuote, humanBytes, omitEmpty } from './go-text.ts';
 import { headerFields, headerJson, responseMessage } from './header.ts';
-import { type PrintView, rowText, type TableView } from './printer.ts';
+import { type PrintView, rowText } from './printer.ts';
+import type { TableView } from './table.ts';
 
 export type MemberListResult = WithHeader<{ readonly members: readonly MemberInfo[] }>;
 

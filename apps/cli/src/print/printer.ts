@@ -3,11 +3,10 @@ import { FORMATS, type Format, type Globals } from '../flags/globals.ts';
 import { CommandFailure, Exit } from '../process/failure.ts';
 import type { Io } from '../process/io.ts';
 import { type GoValue, goJson } from './go-text.ts';
+import type { TableView } from './table.ts';
 
 /** Pieces of output, written in order. */
 export type OutputParts = readonly (string | Uint8Array)[];
-
-export type TableView = { readonly head: readonly string[]; readonly rows: readonly (readonly string[])[] };
 
 /** Formats a row for the simple format. Cells are escaped, since a newline in untrusted text could forge a row. */
 export const rowText = (cells: readonly string[]): string => `${cells.map(printable).join(', ')}\n`;

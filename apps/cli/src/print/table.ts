@@ -1,5 +1,6 @@
 import { printable } from '@muster/base';
-import type { TableView } from './printer.ts';
+
+export type TableView = { readonly head: readonly string[]; readonly rows: readonly (readonly string[])[] };
 
 /** Draws a table as etcdctl does, with centred headings and right-aligned cells. */
 export function formatTable({ head, rows: given }: TableView): string {

@@ -22,7 +22,7 @@ import type { ApplicationSource } from '../definition/service.ts';
 import { freePort } from '../process/ports.ts';
 import { createHost } from '../supervisor/host.ts';
 import { Agents } from './agents.ts';
-import type { ControlClient } from './control.ts';
+import type { ControlClient } from './control-client.ts';
 import type { Output } from './output.ts';
 import { findFolderOfLink, resolveLinks } from './release-link.ts';
 import { describeReplica, type ReplicaRow } from './rows.ts';

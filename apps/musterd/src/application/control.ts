@@ -10,14 +10,13 @@ import { listFolders } from '@muster/sdk/project';
 import { Project } from '../client/project.ts';
 import { convertToFailure } from '../supervisor/failure.ts';
 import type { Application } from './application.ts';
-import { describeDropped } from './output.ts';
+import type { ControlAnswer } from './control-client.ts';
+import { ControlClient } from './control-client.ts';
 import { findFolderOfLink, findLogicalFolder, listAncestors, resolveLinks } from './release-link.ts';
 import type { ReplicaRow } from './rows.ts';
 
 /** An `up` that has not listed its programs after this long is suspended or hangs. */
 const ANSWER_MS = 10_000;
-/** A command that leaves more than this unread loses output, so that `up` neither waits nor grows. */
-const UNREAD_BYTES_MAX = 4 * 2 ** 20;
 
 /** An `up` behind a link has a second socket in this folder beside the link, where commands find it from any release. */
 const BESIDE_LINK = '.muster-links';
@@ -41,48 +40,6 @@ type Result<M extends Method> = Awaited<ReturnType<Application[M]>>;
 
 /** The first line that a command sends. */
 type Request = { readonly method: Method; readonly params: never };
-
-/** `up` sends any number of lines with `output`, and then one with `result` or `error`. */
-type Answer = {
-  /** Bytes for the command's standard output, as Latin-1. */
-  readonly output?: string;
-  readonly result?: unknown;
-  readonly error?: { readonly message: string; readonly exitCode: number };
-};
-
-/** The command at the other end of a connection. */
-export class ControlClient {
-  /** Resolves when the command has gone. */
-  readonly gone: Promise<void>;
-  /** Whether the command has sent a second line, which says that it leaves in order. */
-  hasFinished = false;
-  readonly #socket: Socket;
-  #droppedBytes = 0;
-
-  constructor(socket: Socket) {
-    this.#socket = socket;
-    this.gone = new Promise((resolve) => socket.once('close', () => resolve()));
-    socket.on('drain', () => this.#reportDropped());
-  }
-
-  readonly say = (text: string): void => this.print(Buffer.from(`${text}\n`).toString('latin1'));
-
-  /** Prints bytes, which are given as Latin-1. */
-  readonly print = (output: string): void => {
-    if (this.#socket.writableLength > UNREAD_BYTES_MAX) this.#droppedBytes += output.length;
-    else this.send({ output });
-  };
-
-  send(answer: Answer): void {
-    this.#socket.write(`${JSON.stringify(answer)}\n`);
-  }
-
-  #reportDropped(): void {
-    if (this.#droppedBytes === 0) return;
-    this.say(describeDropped(this.#droppedBytes));
-    this.#droppedBytes = 0;
-  }
-}
 
 /** Opens the sockets of this process, which only its user and root can use. Returns the function that closes them. */
 export async function serveControl(
@@ -132,7 +89,11 @@ async function listen(application: Application, directory: string): Promise<Serv
   return server;
 }
 
-async function answer(application: Application, line: string, requester: ControlClient): Promise<Answer> {
+async function answer(
+  application: Application,
+  line: string,
+  requester: ControlClient,
+): Promise<ControlAnswer> {
   try {
     const { method, params }: Request = JSON.parse(line);
     if (!METHODS.includes(method)) throw new CommandFailure(OTHER_RELEASE);
@@ -180,7 +141,7 @@ export async function askOn<M extends Method>(
 
 async function readResult(socket: Socket): Promise<unknown> {
   for await (const line of createInterface({ input: socket })) {
-    const { output, result, error }: Answer = JSON.parse(line);
+    const { output, result, error }: ControlAnswer = JSON.parse(line);
     if (result !== undefined) return result;
     if (error) throw new CommandFailure(error.message, error.exitCode);
     if (output === undefined) throw new CommandFailure(OTHER_RELEASE);

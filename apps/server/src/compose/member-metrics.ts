@@ -1,7 +1,7 @@
 import { idText } from '@muster/base';
 import type { MemberMetrics } from '@muster/contract';
-import type { HistogramName, Metrics, MetricsIdentity, MetricsSource } from '@muster/gateway';
-import type { Member, ObservedQuantity } from '@muster/member';
+import type { Metrics, MetricsIdentity, MetricsSource } from '@muster/gateway';
+import type { Member } from '@muster/member';
 import type { Config } from '../config/config.ts';
 import { FEATURES } from '../config/flag-values.ts';
 import { ETCD_CLUSTER_VERSION, ETCD_VERSION, MUSTER_COMMIT, MUSTER_VERSION } from '../config/version.ts';
@@ -9,13 +9,6 @@ import { createKeyCounter } from '../monitoring/key-total.ts';
 import type { MemberData } from './data.ts';
 import type { OpenMember } from './member.ts';
 import type { Startup } from './startup.ts';
-
-/** Maps a member's observations to histograms. */
-export const OBSERVED = {
-  leaseTtlSeconds: 'etcd_debugging_lease_ttl_total',
-  compactionMs: 'etcd_debugging_mvcc_db_compaction_total_duration_milliseconds',
-  compactionPauseMs: 'etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds',
-} as const satisfies Readonly<Record<ObservedQuantity, HistogramName>>;
 
 /** Reports the effective state of etcd's feature gates. */
 function listFeatures({ initialCorruptCheck, compactHashCheckMs }: Config): MetricsIdentity['features'] {

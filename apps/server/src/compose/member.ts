@@ -3,7 +3,9 @@ import { KvError } from '@muster/contract';
 import type { Logger } from '@muster/daemon/logger';
 import type { SplitPeersFile } from '@muster/disk';
 import { computeMemberId } from '@muster/disk/member-ids';
+import type { HistogramName } from '@muster/gateway';
 import { bindRefusal, tcpAddress } from '@muster/http-server';
+import type { ObservedQuantity } from '@muster/member';
 import {
   CorruptionMonitor,
   localApi,
@@ -20,12 +22,18 @@ import { checkIdentity } from '../bootstrap/identity-check.ts';
 import { ETCD_STORAGE_VERSION, ETCD_VERSION, MUSTER_VERSION } from '../config/version.ts';
 import { COUNTS } from './count-limits.ts';
 import type { MemberData } from './data.ts';
-import { OBSERVED } from './member-metrics.ts';
 import type { Startup } from './startup.ts';
 
 const PROPOSAL_BATCH_BYTES = 4 * 1024 * 1024;
 
 type Hooks = Required<Pick<MemberOptions, 'answerGateway' | 'onPeerRemoved' | 'onTick'>>;
+
+/** Maps a member's observations to histograms. */
+const OBSERVED = {
+  leaseTtlSeconds: 'etcd_debugging_lease_ttl_total',
+  compactionMs: 'etcd_debugging_mvcc_db_compaction_total_duration_milliseconds',
+  compactionPauseMs: 'etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds',
+} as const satisfies Readonly<Record<ObservedQuantity, HistogramName>>;
 
 export type OpenMember = Readonly<Awaited<ReturnType<typeof openMember>>>;
 

@@ -1,12 +1,21 @@
 import type { Socket } from 'node:net';
 import { type CallStatus, classifyStatus, type Instance, isError } from '@muster/contract';
 import { MusterError } from '@muster/contract/client';
+import type { Balancer } from '../pick/balancer.ts';
 import { isConnectFailure } from '../pick/outlier-detection.ts';
+import type { Scheme } from '../pick/scheme.ts';
 import type { Target } from '../pick/target.ts';
 import { removePrefix } from '../route/base-path.ts';
+import type { Operation, RequestKind } from '../route/operation.ts';
+import type { StickySession } from '../route/session.ts';
+import type { Visit } from '../route/visit.ts';
 import { type HandlerHeaders, parseGrpcTimeoutMs, rewriteHeader } from '../transport/headers.ts';
-import type { ServiceCall, Upstream } from './call.ts';
+import type { CallSpan } from './call-span.ts';
+import type { CallClock } from './connect-timer.ts';
 import type { Connections } from './connections.ts';
+import type { Decoding } from './decompression-errors.ts';
+import type { ConnectionDrains } from './drains.ts';
+import type { Retry } from './failure.ts';
 import {
   type AttemptState,
   CONSEQUENCES,
@@ -18,6 +27,7 @@ import {
 } from './failure.ts';
 import { isHtml, setPrivateCookie } from './pages.ts';
 import { ResponseProgress } from './response-progress.ts';
+import type { TrafficMeter } from './traffic-meter.ts';
 import { followWebSocket } from './websockets.ts';
 
 /** `node:http` gives a request no error if its response is cut short. */
@@ -29,27 +39,32 @@ export const BODY_MAX_MS = 10_000;
 /** A client's deadline began before its request arrived here, so this part of it counts as all. */
 const DEADLINE_PART = 0.8;
 
-/** The call that an attempt belongs to. */
-type ParentCall = Pick<
-  ServiceCall,
-  | 'kind'
-  | 'caller'
-  | 'isRandom'
-  | 'getHeader'
-  | 'scheme'
-  | 'span'
-  | 'decoding'
-  | 'hasBodyFailed'
-  | 'isBodyWhole'
-  | 'connected'
-  | 'declines'
-  | 'answered'
-  | 'tryNext'
-  | 'settled'
->;
+/** The call that an attempt belongs to. `ServiceCall` explains these members. */
+type ParentCall = {
+  readonly kind: RequestKind & { readonly operation: Operation; readonly path: string };
+  readonly scheme: Scheme;
+  readonly caller?: string | undefined;
+  readonly session?: StickySession | undefined;
+  readonly visit?: Visit | undefined;
+  readonly span: CallSpan | undefined;
+  decoding: Decoding | undefined;
+  readonly isRandom: boolean;
+  readonly hasBodyFailed: boolean;
+  readonly isBodyWhole: boolean;
+  getHeader(name: string): string | undefined;
+  connected(attempt: Attempt): boolean;
+  declines(status: number, headers: HandlerHeaders): boolean;
+  answered(): void;
+  tryNext(failed: Attempt, retry: Retry, error: Error): boolean;
+  settled(): void;
+};
 
 /** The service that an attempt reports to. */
-type Service = Pick<Upstream, 'clock' | 'drains' | 'record' | 'recordHead' | 'meter'>;
+type Service = Pick<Balancer, 'record' | 'recordHead'> & {
+  readonly clock: CallClock;
+  readonly drains: ConnectionDrains;
+  readonly meter?: TrafficMeter | undefined;
+};
 
 /** An attempt sends one request to one instance, and reports its status to the balancer, the meter and the span. */
 export class Attempt {
@@ -66,7 +81,7 @@ export class Attempt {
   needsOtherTrust = false;
   readonly #trust: Connections['trust'];
   readonly #service: Service;
-  readonly #call: ParentCall & Pick<ServiceCall, 'session' | 'visit'>;
+  readonly #call: ParentCall;
   #state: AttemptState = 'connecting';
   #response: ResponseProgress | undefined;
   #isOver = false;

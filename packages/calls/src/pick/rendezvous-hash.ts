@@ -1,7 +1,6 @@
 /** With rendezvous hashing, all clients that see the same instances map a key to the same instance, without coordination. */
 import { hashText, mix } from '../route/hash.ts';
 import type { Target } from './target.ts';
-import type { Accepts } from './weighted-set.ts';
 
 /** An instance's hash puts it into one of `SLOTS` slots. The few instances that share a slot also share the slot's keys. */
 const HALF_BITS = 9;
@@ -41,7 +40,7 @@ export class RendezvousHash {
     else this.#slots.delete(slot);
   }
 
-  pick(key: string, accepts?: Accepts): Target | undefined {
+  pick(key: string, accepts?: (target: Target) => boolean): Target | undefined {
     const hash = hashText(key);
     let owner: Target | undefined;
     let lowest = Number.POSITIVE_INFINITY;

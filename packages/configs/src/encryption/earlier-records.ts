@@ -1,6 +1,7 @@
 /** Up to 1.0.0-rc.3, the records of a secret had its hashes and the names of its fields. This migration removes them. */
 import type { RequestOp } from '@muster/kv';
-import { isToken, showsDigests, toToken } from '../store/digests.ts';
+import { isToken, toToken } from '../store/digest-token.ts';
+import { showsDigests } from '../store/digests.ts';
 import { type LayerId, toLayerKey } from '../store/layer-id.ts';
 import { cut } from '../store/own-store.ts';
 import type { StoreParts } from '../store/parts.ts';

@@ -47,6 +47,24 @@ export type DesiredState =
   | { readonly step: 'offer'; readonly target: ProposedValue }
   | { readonly step: 'keep'; readonly target: TaggedValue };
 
+/** What to tell a client. */
+export type Instruction = {
+  readonly step: DesiredState['step'];
+  readonly tag: string;
+  /** With `keep`, this is the store's value, which the client must not get. */
+  readonly value: MergedValue;
+  /** The layers of the value that the client is to use or check. */
+  readonly layers: Tag['layers'];
+  readonly revision: number;
+  readonly isTrial: boolean;
+  /** The value's change wants to know whether the reader's instance is busy, and counts no answers. */
+  readonly needsEvidence: boolean;
+  /** The client has the value already, from its last offer or its last take. */
+  readonly reuse: 'offer' | 'current' | undefined;
+  /** Why the client is to keep its value. */
+  readonly reason: string | undefined;
+};
+
 export const isRejection = (answer: ReaderFacts['proposed']) => answer === 'refused' || answer === 'failed';
 
 /** `readerId` is absent for a client that takes no part in changes. */

@@ -2,18 +2,13 @@
 import { isScopedToken, KvError } from '@muster/contract';
 import type { EtcdCallOptions } from '@muster/kv';
 import type { LayerSelection } from '../store/layer-id.ts';
+import type { Instruction } from './desired-state.ts';
 import { GuardedKeys, type Guards } from './guards.ts';
 import type { Readers } from './readers.ts';
 import type { SecretReader, SecretReads } from './secret-reads.ts';
 import { withoutClient } from './shared-reads.ts';
 import type { MergedValue } from './source.ts';
-import type {
-  Departure,
-  Instruction,
-  ReaderAnswer,
-  ReaderClient,
-  ReaderSubscription,
-} from './subscription.ts';
+import type { Departure, ReaderAnswer, ReaderClient, ReaderSubscription } from './subscription.ts';
 
 export type FollowRequest = LayerSelection & {
   /** The tag of the value that the client uses. */

@@ -14,6 +14,7 @@ import type { Value } from '../store/merged-values.ts';
 import type { StoreParts } from '../store/parts.ts';
 import type { ConfigQueries } from '../store/queries.ts';
 import { admitReader } from './admission.ts';
+import type { Instruction } from './desired-state.ts';
 import { Follower, type FollowerDeps, type FollowerSink, type FollowRequest } from './follower.ts';
 import { Guards } from './guards.ts';
 import type { Readers } from './readers.ts';
@@ -22,7 +23,6 @@ import type { SecretReads } from './secret-reads.ts';
 import { SharedReads } from './shared-reads.ts';
 import type { MergedValue } from './source.ts';
 import { countReaders, describeReader, hasLeft } from './status.ts';
-import type { Instruction } from './subscription.ts';
 import type { TableSource } from './table-source.ts';
 import { createTag, identifySelection, parseTag } from './tag.ts';
 

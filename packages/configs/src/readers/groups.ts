@@ -10,9 +10,8 @@ import {
   type ReaderSummary,
 } from './reports.ts';
 import type { Stamp } from './source.ts';
-import type { ReaderSubscription } from './subscription.ts';
+import type { ReaderSubscription, ReaderTopic } from './subscription.ts';
 import { isNewer } from './tag.ts';
-import type { Topic } from './topic.ts';
 
 /** An HTTP reader is `resting` between two polls. */
 export type Presence = ReaderRow['presence'] | 'resting';
@@ -21,7 +20,7 @@ export type ReaderAssessment = ReturnType<typeof assessReader>;
 
 /** The topic must have a view. `locate` returns `undefined` for a subscription that does not count. `forAll` replaces the readers' own answers. */
 export function groupReaders(
-  topic: Topic,
+  topic: ReaderTopic,
   changeId: string | undefined,
   locate: (subscription: ReaderSubscription) => Presence | undefined,
   forAll?: ReaderAssessment,
@@ -77,7 +76,7 @@ function summarizeReader(
   };
 }
 
-function listNewerLayers({ selection, view }: Topic, own: readonly Stamp[]): string[] {
+function listNewerLayers({ selection, view }: ReaderTopic, own: readonly Stamp[]): string[] {
   const stored = (view as SelectionView).promoted.value.stamps;
   return listLayers(selection)
     .filter((_, i) => isNewer(own[i] as Stamp, stored[i] as Stamp))

@@ -25,15 +25,15 @@ import {
   toPeerQuestion,
 } from './reports.ts';
 import type { ConfigSource } from './source.ts';
+import type { ReaderTopic } from './subscription.ts';
 import {
   type Departure,
   type ReaderClient,
   ReaderSubscription,
-  type SubscriptionListener,
   type SubscriptionOptions,
 } from './subscription.ts';
 import { identifySelection } from './tag.ts';
-import { Topic } from './topic.ts';
+import { type SubscriptionListener, Topic } from './topic.ts';
 
 const READER_LIMITS = {
   /** The open subscriptions of one server. */
@@ -65,8 +65,8 @@ export class Readers {
   readonly #options: ReadersOptions;
   readonly #query;
   readonly #members: AbsentMembers;
-  readonly #topics = new Map<string, Topic>();
-  readonly #topicsByName = new Map<string, Set<Topic>>();
+  readonly #topics = new Map<string, ReaderTopic>();
+  readonly #topicsByName = new Map<string, Set<ReaderTopic>>();
   /** The subscriptions of each reader to each selection, on its latest connection. */
   readonly #byReader = new Map<string, ReaderSubscription[]>();
   /** The readers whose subscriptions have ended. */
@@ -186,10 +186,15 @@ export class Readers {
     return subscription.isSuperseded ? undefined : findPresence(this.#absent.get(subscription), nowMs);
   }
 
-  #addTopic(selection: LayerSelection): Topic {
+  #addTopic(selection: LayerSelection): ReaderTopic {
     this.#requireRoom();
     const { names, ns, lane, format } = selection;
-    const topic = new Topic(this.#options.clock, this.#options.source, { names, ns, lane, format });
+    const topic = new Topic<ReaderSubscription>(this.#options.clock, this.#options.source, {
+      names,
+      ns,
+      lane,
+      format,
+    });
     this.#topics.set(identifySelection(selection), topic);
     for (const name of names)
       this.#topicsByName.set(name, (this.#topicsByName.get(name) ?? new Set()).add(topic));
@@ -289,12 +294,12 @@ export class Readers {
   }
 
   /** Resolves with the topics whose views are still behind at `endMs`, or have failed to load. */
-  async #awaitViews(topics: readonly Topic[], endMs: number): Promise<ReadonlySet<Topic>> {
+  async #awaitViews(topics: readonly ReaderTopic[], endMs: number): Promise<ReadonlySet<ReaderTopic>> {
     const { clock } = this.#options;
     for (const topic of topics) if (topic.isStale) topic.refresh();
 
     const behind = new Set(topics.filter(({ loading }) => loading));
-    const catchUp = async (topic: Topic): Promise<void> => {
+    const catchUp = async (topic: ReaderTopic): Promise<void> => {
       const { changes } = topic;
       while (topic.reflectedChanges < changes && topic.loading) await topic.loading;
       if (topic.reflectedChanges >= changes) behind.delete(topic);
@@ -305,16 +310,16 @@ export class Readers {
   }
 
   /** Readers whose value is still being merged need time, like those that check it. As silent ones they would soon be passed over. */
-  #assessMerging({ selection }: Topic, changeId: string): ReaderAssessment {
+  #assessMerging({ selection }: ReaderTopic, changeId: string): ReaderAssessment {
     const isOpen = this.#options.source.listOpenChanges(selection).some(({ id }) => id === changeId);
     return { current: 'taking', ...(isOpen && { proposed: 'checking' }) };
   }
 
   /** Finds the topics that read the layers, once they have reached the revision and have forgotten the readers that are gone. */
-  async #findTopics({ layers, revision }: PeerQuestion): Promise<Topic[]> {
+  async #findTopics({ layers, revision }: PeerQuestion): Promise<ReaderTopic[]> {
     await this.#options.source.reach(revision);
 
-    const topics = new Set<Topic>(layers ? [] : this.#topics.values());
+    const topics = new Set<ReaderTopic>(layers ? [] : this.#topics.values());
     for (const layer of layers ?? [])
       for (const topic of this.#topicsByName.get(layer.name) ?? [])
         if (topic.layers.has(toLayerKey(layer))) topics.add(topic);

@@ -1,6 +1,7 @@
 /** One client's subscription to a selection: what it has been told, and what it has answered. */
 import { abridged, printable } from '@muster/base';
-import type { AnswerFrame, KvError } from '@muster/contract';
+import type { AnswerFrame } from '@muster/contract';
+import type { Instruction } from './desired-state.ts';
 import {
   type DesiredState,
   decideDesiredState,
@@ -16,7 +17,7 @@ import {
 import type { ReaderFacts } from './facts.ts';
 import type { MergedValue } from './source.ts';
 import { formatOfferTag, isAhead, parseOfferTag, parseTag, type Tag } from './tag.ts';
-import type { Topic } from './topic.ts';
+import type { SubscriptionListener, Topic } from './topic.ts';
 
 const REASON_CHARS_MAX = 500;
 const IGNORED_PATHS_MAX = 100;
@@ -29,24 +30,6 @@ const UNANSWERED_MAX = 3;
 const KEEP_REASON =
   "the value in use is newer than the store's, which was restored or wiped: it stays until the configuration is written again";
 
-/** What to tell a client. */
-export type Instruction = {
-  readonly step: DesiredState['step'];
-  readonly tag: string;
-  /** With `keep`, this is the store's value, which the client must not get. */
-  readonly value: MergedValue;
-  /** The layers of the value that the client is to use or check. */
-  readonly layers: Tag['layers'];
-  readonly revision: number;
-  readonly isTrial: boolean;
-  /** The value's change wants to know whether the reader's instance is busy, and counts no answers. */
-  readonly needsEvidence: boolean;
-  /** The client has the value already, from its last offer or its last take. */
-  readonly reuse: 'offer' | 'current' | undefined;
-  /** Why the client is to keep its value. */
-  readonly reason: string | undefined;
-};
-
 export type ReaderAnswer = Omit<AnswerFrame, 't' | 'id'>;
 
 /** A client that takes part in changes. */
@@ -55,13 +38,6 @@ export type ReaderClient = Pick<ReaderFacts, 'id' | 'instances' | 'address'> & {
   readonly login?: string | undefined;
   /** Stands for its connection. Subscriptions on a later connection take the place of those on an earlier one. */
   readonly connection?: object | undefined;
-};
-
-export type SubscriptionListener = {
-  /** `next` may have something to tell. */
-  onChange(): void;
-  /** The value cannot be read, so the subscription has to be closed. */
-  onError(error: KvError): void;
 };
 
 export type SubscriptionOptions = {
@@ -74,8 +50,10 @@ export type SubscriptionOptions = {
 /** An HTTP reader is `resting` between two polls. A client is `dropped` if the server itself ends its subscription. */
 export type Departure = 'left' | 'lost' | 'resting' | 'dropped';
 
+export type ReaderTopic = Topic<ReaderSubscription>;
+
 export class ReaderSubscription {
-  readonly topic: Topic;
+  readonly topic: ReaderTopic;
   readonly reader: ReaderClient | undefined;
   /** It is absent once the subscription is closed. */
   listener: SubscriptionListener | undefined;
@@ -103,7 +81,7 @@ export class ReaderSubscription {
   #heldOffer: ProposedValue | undefined;
 
   constructor(
-    topic: Topic,
+    topic: ReaderTopic,
     { tag, reader }: SubscriptionOptions,
     listener: SubscriptionListener,
     onClose: (subscription: ReaderSubscription, departure: Departure) => void,

@@ -2,9 +2,8 @@
 import { type Clock, setRecent } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { type LayerSelection, listLayers, toLayerKey } from '../store/layer-id.ts';
-import type { SelectionView } from './desired-state.ts';
+import type { Instruction, SelectionView } from './desired-state.ts';
 import type { ConfigSource, MergedValue, OpenChange } from './source.ts';
-import type { Instruction, ReaderSubscription } from './subscription.ts';
 import { createTag, identifyOffer } from './tag.ts';
 import { TrialLeases } from './trial-leases.ts';
 
@@ -14,11 +13,25 @@ const SHARED_INSTRUCTIONS_MAX = 16;
 /** The part of a view that comes from the store. */
 type Stored = Omit<SelectionView, 'lapsed'>;
 
-export class Topic {
+export type SubscriptionListener = {
+  /** `next` may have something to tell. */
+  onChange(): void;
+  /** The value cannot be read, so the subscription has to be closed. */
+  onError(error: KvError): void;
+};
+
+/** What a topic needs of a `ReaderSubscription`. */
+type TopicSubscription = {
+  readonly listener: SubscriptionListener | undefined;
+  interruptTrial(): void;
+  renewTrial(changeId: string): void;
+};
+
+export class Topic<Subscription extends TopicSubscription> {
   readonly selection: LayerSelection;
   /** The layers that the selection reads if they exist, each as `toLayerKey` names it. */
   readonly layers: ReadonlySet<string>;
-  readonly subscriptions = new Set<ReaderSubscription>();
+  readonly subscriptions = new Set<Subscription>();
   /** It is absent until the values have been merged for the first time. */
   view: SelectionView | undefined;
   /** Counts the changes that have concerned this selection. */
@@ -115,7 +128,7 @@ export class Topic {
     for (const subscription of this.subscriptions) subscription.listener?.onChange();
   }
 
-  #showLeases(note: (subscription: ReaderSubscription) => void): void {
+  #showLeases(note: (subscription: Subscription) => void): void {
     this.view = { ...(this.view as SelectionView), lapsed: this.#leases.lapsed };
     for (const subscription of this.subscriptions) {
       note(subscription);

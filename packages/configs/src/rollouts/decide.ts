@@ -1,43 +1,15 @@
 /** The life of a change: decides from its record and from its readers' answers what happens next. */
 
-import type { TrialVerdict } from '../harm/trial.ts';
-import { type ChangeProgress, isNamed, isOpen, type TrialGroup } from '../progress/progress.ts';
+import { isNamed, isOpen, type TrialGroup } from '../progress/progress.ts';
 import type { ReaderFacts, ReaderList } from '../readers/facts.ts';
 import { isConcerned } from '../readers/status.ts';
+import type { Decision, Situation } from './decision.ts';
 import { findBlindTrial, findHopelessDemand, findShortfall } from './evidence.ts';
 import { findLoss, isAnyoneExpected } from './losses.ts';
 import { findMending, findMove, findUntried, isOccupied } from './mending.ts';
 import * as reasons from './reasons.ts';
-import { hasAccepted, isEvaluated, listCandidates, type ReaderGroup, toGroupKey } from './trial.ts';
-import { isOutOfTime, measureOvertimeMs, PATIENCE_MS, type Timing, type Waits } from './waits.ts';
-
-export type Situation = {
-  readonly progress: ChangeProgress;
-  readonly readerList: ReaderList;
-  readonly readerGroups: ReadonlyMap<string, ReaderGroup>;
-  readonly waits: Waits;
-  readonly timing: Timing;
-  /** The verdicts on the services of the trial, by `toGroupKey`. */
-  readonly verdicts: ReadonlyMap<string, TrialVerdict>;
-};
-
-export type EndDecision = {
-  readonly action: 'end';
-  readonly state: 'promoted' | 'refused' | 'rolled-back';
-  readonly reason?: string;
-  /** Nothing has objected to the value, but the change lacks evidence. */
-  readonly isHeld?: true;
-};
-
-export type Decision =
-  | { readonly action: 'wait' }
-  /** Chooses the readers of the next step. */
-  | { readonly action: 'step' }
-  /** Drops the trial readers that have left and those whose hashes are in `passOver`, and chooses others for the groups in `refill`. */
-  | { readonly action: 'mend'; readonly refill: readonly string[]; readonly passOver: readonly string[] }
-  | EndDecision
-  /** Marks the change as done. */
-  | { readonly action: 'finish' };
+import { hasAccepted, isEvaluated, listCandidates, toGroupKey } from './trial.ts';
+import { isOutOfTime, measureOvertimeMs, PATIENCE_MS } from './waits.ts';
 
 const WAIT: Decision = { action: 'wait' };
 

@@ -2,7 +2,7 @@
 import type { RankedInstance } from '../harm/trial.ts';
 import type { ChangeProgress, TrialGroup } from '../progress/progress.ts';
 import type { ReaderFacts } from '../readers/facts.ts';
-import type { Decision, EndDecision, Situation } from './decide.ts';
+import type { Decision, EndDecision, Situation } from './decision.ts';
 import * as reasons from './reasons.ts';
 import { isEvaluated, listCandidates, type ReaderGroup, toGroupKey } from './trial.ts';
 import { measureOvertimeMs } from './waits.ts';

@@ -2,7 +2,7 @@
 import { hashReader, isNamed, type TrialGroup } from '../progress/progress.ts';
 import type { ReaderFacts } from '../readers/facts.ts';
 import { hasLeft, isConcerned } from '../readers/status.ts';
-import type { Decision, Situation } from './decide.ts';
+import type { Decision, Situation } from './decision.ts';
 import { hold } from './evidence.ts';
 import * as reasons from './reasons.ts';
 import { isMember, listSpares, toGroupKey } from './trial.ts';

@@ -1,5 +1,5 @@
 /** Chooses the pause between two rounds of a change that waits. */
-import type { Situation } from './decide.ts';
+import type { Situation } from './decision.ts';
 import type { Timing } from './waits.ts';
 
 /** The pauses start short, because most readers answer within milliseconds. */

@@ -1,6 +1,6 @@
 /** What the elected server does about a decision that the store has not taken. */
 import { KvError, NO_SPACE_REMEDY } from '@muster/contract';
-import type { Decision, EndDecision } from './decide.ts';
+import type { Decision, EndDecision } from './decision.ts';
 import { PATIENCE_MS } from './waits.ts';
 
 /** The writes of one change that have failed since the last one that succeeded. */

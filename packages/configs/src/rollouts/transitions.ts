@@ -5,7 +5,7 @@ import type { ChangeProgress } from '../progress/progress.ts';
 import { hasLeft, isConcerned, summarize, summarizeFinally } from '../readers/status.ts';
 import { omitUndefined } from '../store/history.ts';
 import { noteAffected, noteUnaltered, omitUnaltered } from './affected.ts';
-import type { EndDecision, Situation } from './decide.ts';
+import type { EndDecision, Situation } from './decision.ts';
 import { addUpSteps } from './evidence.ts';
 import { type LayerFields, listIgnored } from './ignored.ts';
 import { describeEvidence } from './reasons.ts';

@@ -3,15 +3,10 @@
  * nothing about the text, and a version that repeats the current one takes over its tokens, so they compare like hashes.
  */
 import { unless } from '@muster/contract';
+import { isToken, toToken } from './digest-token.ts';
 import type { Edit } from './edits.ts';
 import type { StoreParts } from './parts.ts';
 import type { LayerVersion } from './records.ts';
-
-const TOKEN_MARK = '~';
-
-export const isToken = (digest: string | undefined): boolean => digest?.startsWith(TOKEN_MARK) === true;
-
-export const toToken = (id: string): string => TOKEN_MARK + id;
 
 /** Whether a version is a secret's, and was stored by a release that did not hide its hashes. */
 export const showsDigests = ({ secret, hash }: LayerVersion): boolean =>

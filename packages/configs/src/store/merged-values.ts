@@ -8,7 +8,7 @@ import {
   type StackedLayer,
 } from '../values/index.ts';
 import type { ConfigWorker } from '../worker/config-worker.ts';
-import { isToken } from './digests.ts';
+import { isToken } from './digest-token.ts';
 import type { LayerSelection } from './layer-id.ts';
 import type { ChangeRecord, LayerVersion } from './records.ts';
 import type { ConfigTable } from './table.ts';

@@ -2,7 +2,7 @@ import type { TLSSocket } from 'node:tls';
 import type { ClientId } from '@muster/admission';
 import type { Clock, Timer } from '@muster/base';
 import { getCommonName } from '@muster/http-server';
-import { Http2Code, type ServerConnection } from '@muster/http2';
+import { Http2Code, type ServerStreamHost } from '@muster/http2';
 import type { GrpcLimits } from './grpc-limits.ts';
 
 /** This many early pings are tolerated, as in other gRPC servers. */
@@ -19,7 +19,7 @@ export class GrpcConnection {
   /** The common name of the client's certificate, if the certificate was verified. */
   readonly certificateName: string | undefined;
   readonly certificate: Uint8Array | undefined;
-  readonly #http2: ServerConnection;
+  readonly #http2: ServerStreamHost;
   readonly #clock: Clock;
   readonly #limits: GrpcLimits;
   #calls = 0;
@@ -30,7 +30,7 @@ export class GrpcConnection {
   #lastHeardMs: number;
   #timer: Timer | undefined;
 
-  constructor(http2: ServerConnection, clock: Clock, limits: GrpcLimits) {
+  constructor(http2: ServerStreamHost, clock: Clock, limits: GrpcLimits) {
     this.#http2 = http2;
     this.clientId = http2.clientId;
     const socket = http2.socket as TLSSocket;

@@ -3,7 +3,7 @@ import { getScheduler, headerCharge, LIMITS, Limiter, MemoryBudget } from '@must
 import type { Clock, Log } from '@muster/base';
 import { EPOCH_METADATA, GrpcCode } from '@muster/contract';
 import type { GrpcHandler } from '@muster/http-server';
-import type { Http2RequestHeaders, ServerConnection, ServerStream } from '@muster/http2';
+import type { Http2RequestHeaders, ServerStream, ServerStreamHost } from '@muster/http2';
 import type { ConcurrencyApi, EtcdApi, EtcdCallOptions } from '@muster/kv';
 import { GrpcStatus, toGrpcStatus, tooManyRequests } from '../messages/status.ts';
 import { createRoutes, type StreamRoute, type UnaryRoute } from '../routes.ts';
@@ -56,7 +56,7 @@ export class GrpcServer implements GrpcHandler {
   readonly #host: CallHost;
   readonly #routes: ReadonlyMap<string, GrpcRoute>;
   readonly #services: ReadonlySet<string>;
-  readonly #connections = new WeakMap<ServerConnection, GrpcConnection>();
+  readonly #connections = new WeakMap<ServerStreamHost, GrpcConnection>();
   readonly #options: GrpcServerOptions;
   #closing = false;
 
@@ -146,7 +146,7 @@ export class GrpcServer implements GrpcHandler {
     };
   }
 
-  #getConnection(http2: ServerConnection): GrpcConnection {
+  #getConnection(http2: ServerStreamHost): GrpcConnection {
     const known = this.#connections.get(http2);
     if (known !== undefined) return known;
     const connection = new GrpcConnection(http2, this.#host.clock, this.#host.limits);

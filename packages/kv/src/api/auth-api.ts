@@ -1,20 +1,4 @@
-import type { ParameterlessCall, UnaryCall } from './etcd-api.ts';
-
-/** A user, and the auth revision at which the user was identified. */
-export type Identity = {
-  readonly username: string;
-  readonly authRevision: number;
-  /** The user's password at that revision, if the client has logged in with it. A new one ends the client's watches. */
-  readonly hashedPassword?: string;
-  /** The token whose logout ends the client's watches. Like the password, it is never part of a command. */
-  readonly token?: string | undefined;
-};
-
-/**
- * Where a command comes from: the servers themselves, who may do anything; a request that named no user, as all do
- * while authentication is off; or a user.
- */
-export type Principal = 'internal' | 'anonymous' | Identity;
+import type { ParameterlessCall, UnaryCall } from './call.ts';
 
 export type PermissionType = 'read' | 'write' | 'readwrite';
 

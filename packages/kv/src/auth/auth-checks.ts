@@ -5,7 +5,7 @@
 
 import { hex, IntegerMap, mark, type Steps, utf8Text, utf8TextOrUndefined } from '@muster/base';
 import { idToHex, KvError, suggestAccessLine } from '@muster/contract';
-import type { Identity, Principal } from '../api/auth-api.ts';
+import type { Identity, Principal } from '../api/call.ts';
 import type { LeaseTxnRequest, PutRequest, RequestOp, TxnRequest } from '../api/types.ts';
 import type { Command } from '../commands/commands.ts';
 import type { LeaseTable } from '../lease/lease-table.ts';

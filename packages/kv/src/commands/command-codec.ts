@@ -4,7 +4,7 @@
  * given bytes.
  */
 import { ByteReader, ByteWriter } from '@muster/base';
-import type { Identity, Principal } from '../api/auth-api.ts';
+import type { Identity, Principal } from '../api/call.ts';
 import { AUTH_FIELDS, COMMAND_FIELDS, type FieldCodec } from './command-fields.ts';
 import type { AuthCommand, Command, RequestId } from './commands.ts';
 import { readRelease } from './request-codec.ts';

@@ -1,16 +1,6 @@
 import { mark, type Steps } from '@muster/base';
-import type { Event, KeyValue } from '../api/types.ts';
 import type { RevisionRecord } from '../storage/key-records.ts';
 import type { MvccStore, RevisionWriter } from './mvcc-store.ts';
-
-/** Receives the changes of a long command one by one, before their revision is published without events. */
-export interface ChangeListener {
-  /**
-   * Takes an event that has no previous value. `readPrevious` reads that, and is valid only during the call. Returns the
-   * number of operations that the event has cost.
-   */
-  preview(event: Event, readPrevious: () => KeyValue | undefined): number;
-}
 
 /** Reads back the changes of a revision that is still being written, in steps, and gives them to the store's listener. */
 export function* notifyChangeListener(store: MvccStore, writer: RevisionWriter): Steps<void> {

@@ -4,8 +4,8 @@ import { type KeyInterval, rangeContains } from '../intervals/key-range.ts';
 import type { EngineReader, TableRow } from '../storage/engine.ts';
 import { decodeChange, isDeletion } from '../storage/key-records.ts';
 import { revisionKey, revisionMain } from '../storage/revision.ts';
+import type { WorkMeter } from '../storage/work-meter.ts';
 import { weightOf } from '../storage/work-meter.ts';
-import type { MvccStore } from './mvcc-store.ts';
 
 /** Enough for twenty million keys. A stretch takes a few hundred bytes. */
 const STRETCHES_MAX = 100_000;
@@ -128,12 +128,20 @@ export class KeyCounts {
   }
 }
 
+/** What counting needs of the `MvccStore`. */
+type CountedStore = {
+  readonly engine: EngineReader;
+  readonly meter: WorkMeter;
+  readonly keyCounts: KeyCounts;
+  readonly currentRevision: number;
+};
+
 /**
  * Counts the live keys of a range at `revision`, which the caller holds. Returns `undefined` if so much has changed
  * since then, or the keys are so long, that a plain scan is better.
  */
 export function* countKeys(
-  store: MvccStore,
+  store: CountedStore,
   range: KeyInterval,
   revision: number,
 ): Steps<number | undefined> {
@@ -155,7 +163,7 @@ export function* countKeys(
 
 /** Turns the count of the current revision into that of `revision`, unless a scan of the range is less work. */
 function* countBefore(
-  { engine, meter, currentRevision }: MvccStore,
+  { engine, meter, currentRevision }: CountedStore,
   range: KeyInterval,
   current: number,
   revision: number,

@@ -18,7 +18,6 @@ import {
 import { type Revision, revisionKey } from '../storage/revision.ts';
 import { FIRST_REVISION, NEVER_COMPACTED } from '../storage/state-records.ts';
 import { WorkMeter, weightOf } from '../storage/work-meter.ts';
-import type { ChangeListener } from './change-listener.ts';
 import { HeldRevisions } from './held-revisions.ts';
 import { KeyCounts } from './key-counts.ts';
 import { StoreCounters } from './store-counters.ts';
@@ -150,6 +149,15 @@ export class MvccReader {
     );
     return decodeLinks(at.main, record);
   }
+}
+
+/** Receives the changes of a long command one by one, before their revision is published without events. */
+export interface ChangeListener {
+  /**
+   * Takes an event that has no previous value. `readPrevious` reads that, and is valid only during the call. Returns the
+   * number of operations that the event has cost.
+   */
+  preview(event: Event, readPrevious: () => KeyValue | undefined): number;
 }
 
 /** The revisioned key space over an Engine: reads at any kept revision, and the writing of one revision at a time. */

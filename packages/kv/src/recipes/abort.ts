@@ -1,6 +1,6 @@
 import { onAbort as onSignal } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { EtcdCallOptions } from '../api/etcd-api.ts';
+import type { EtcdCallOptions } from '../api/call.ts';
 
 /** Returns the signal's reason if it is a `KvError`, such as a deadline, and CANCELED otherwise. */
 function getReason(signal: AbortSignal): KvError {

@@ -1,6 +1,7 @@
 import { type Clock, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { ConcurrencyApi, EtcdApi, EtcdCallOptions, ResponseHeader } from '../api/etcd-api.ts';
+import type { EtcdCallOptions, ResponseHeader } from '../api/call.ts';
+import type { ConcurrencyApi, EtcdApi } from '../api/etcd-api.ts';
 import type { RequestOp } from '../api/types.ts';
 import { throwIfAborted } from './abort.ts';
 import { LeaderObserver } from './leader-observer.ts';

@@ -1,6 +1,7 @@
 import { equalBytes, mark, prefixEnd } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { EtcdApi, EtcdCallOptions, WithHeader } from '../api/etcd-api.ts';
+import type { EtcdCallOptions, WithHeader } from '../api/call.ts';
+import type { EtcdApi } from '../api/etcd-api.ts';
 import type { Event, KeyValue } from '../api/types.ts';
 import { onAbort, throwIfAborted } from './abort.ts';
 import { firstUnder, revisionOf } from './wait-queue.ts';

@@ -19,7 +19,8 @@ import {
   utf8,
 } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { EtcdApi, EtcdCallOptions, ResponseHeader, WithHeader } from '../api/etcd-api.ts';
+import type { EtcdCallOptions, ResponseHeader, WithHeader } from '../api/call.ts';
+import type { EtcdApi } from '../api/etcd-api.ts';
 import type { Compare, EtcdTxnResult, KeyValue, RangeRequest, RequestOp, TxnRequest } from '../api/types.ts';
 import { onAbort, throwIfAborted, uncancelable } from './abort.ts';
 import { WatchReader } from './watch-reader.ts';

@@ -1,6 +1,7 @@
 import { keyCharge } from '@muster/admission';
 import { KvError } from '@muster/contract';
-import type { EtcdApi, EtcdCallOptions, WatchHandle, WatchRequest, WatchResponse } from '../api/etcd-api.ts';
+import type { EtcdCallOptions } from '../api/call.ts';
+import type { EtcdApi, WatchHandle, WatchRequest, WatchResponse } from '../api/etcd-api.ts';
 import { onAbort, uncancelable } from './abort.ts';
 
 /** The most batches buffered for a slow reader before the watch is paused. */

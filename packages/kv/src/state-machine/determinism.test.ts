@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng, runSteps, type Steps, utf8 } from '@muster/base';
-import type { Principal } from '../api/auth-api.ts';
+import type { Principal } from '../api/call.ts';
 import type { PutRequest, RequestOp } from '../api/types.ts';
 import { decodeCommand, encodeCommand } from '../commands/command-codec.ts';
 import type { Command } from '../commands/commands.ts';

@@ -1,6 +1,6 @@
 import { assert, EMPTY_BYTES, mark, runSteps, type Steps } from '@muster/base';
 import { idToHex, KvError } from '@muster/contract';
-import type { Principal } from '../api/auth-api.ts';
+import type { Principal } from '../api/call.ts';
 import type { HashKvResult } from '../api/etcd-api.ts';
 import type {
   Alarm,
@@ -15,9 +15,9 @@ import { checkCommand } from '../auth/auth-checks.ts';
 import { AuthStore } from '../auth/auth-store.ts';
 import type { Command } from '../commands/commands.ts';
 import { LeaseTable } from '../lease/lease-table.ts';
-import type { ChangeListener } from '../mvcc/change-listener.ts';
 import { Compactor } from '../mvcc/compaction.ts';
 import { type EventsOptions, eventsBetween, type HistorySlice } from '../mvcc/history.ts';
+import type { ChangeListener } from '../mvcc/mvcc-store.ts';
 import { MvccStore } from '../mvcc/mvcc-store.ts';
 import { rangeSteps, readRange } from '../mvcc/range.ts';
 import type { StoreCounters } from '../mvcc/store-counters.ts';

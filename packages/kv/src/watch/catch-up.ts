@@ -1,7 +1,8 @@
 import { LIMITS } from '@muster/admission';
 import { mark } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { ResponseHeader, WatchResponse } from '../api/etcd-api.ts';
+import type { ResponseHeader } from '../api/call.ts';
+import type { WatchResponse } from '../api/etcd-api.ts';
 import type { Event } from '../api/types.ts';
 import type { EventsOptions, HistorySlice } from '../mvcc/history.ts';
 import type { HistoryRing } from './history-ring.ts';

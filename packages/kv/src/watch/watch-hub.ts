@@ -8,10 +8,10 @@ import {
 } from '@muster/admission';
 import { assert, type Clock, mark, Prng } from '@muster/base';
 import { ERRORS, type ErrorCode } from '@muster/contract';
-import type { Principal } from '../api/auth-api.ts';
-import type { ResponseHeader, WatchHandle, WatchRequest, WatchResponse, WatchSink } from '../api/etcd-api.ts';
+import type { Principal, ResponseHeader } from '../api/call.ts';
+import type { WatchHandle, WatchRequest, WatchResponse, WatchSink } from '../api/etcd-api.ts';
 import type { Event, KeyValue } from '../api/types.ts';
-import type { ChangeListener } from '../mvcc/change-listener.ts';
+import type { ChangeListener } from '../mvcc/mvcc-store.ts';
 import { type HistorySource, RefillCache } from './catch-up.ts';
 import { FutureWatchers } from './future-watchers.ts';
 import { HistoryRing } from './history-ring.ts';

@@ -1,9 +1,8 @@
 import type { ClientId } from '@muster/admission';
 import { assert } from '@muster/base';
-import type { Principal } from '../api/auth-api.ts';
+import type { Principal } from '../api/call.ts';
 import type { WatchHandle, WatchSink } from '../api/etcd-api.ts';
 import type { WatchGroup } from './watch-groups.ts';
-import type { WatchHub } from './watch-hub.ts';
 
 /**
  * - `refused`: only waits for its `canceled`
@@ -15,9 +14,18 @@ import type { WatchHub } from './watch-hub.ts';
  */
 type WatcherState = 'refused' | 'lagging' | 'stalled' | 'synced' | 'future' | 'closed';
 
+/** What a watcher needs of its `WatchHub`. */
+type WatcherOwner = {
+  readonly newestRevision: number;
+  syncedWatchers: number;
+  cancel(watcher: Watcher): void;
+  resume(watcher: Watcher): void;
+  requestProgress(watcher: Watcher): void;
+};
+
 /** One watcher: a cursor and a few flags, never a buffer. Its fields are the hub's; a holder sees a WatchHandle. */
 export class Watcher implements WatchHandle {
-  readonly owner: WatchHub;
+  readonly owner: WatcherOwner;
   readonly sink: WatchSink;
   /** The user who watches. */
   readonly holder: Principal;
@@ -50,7 +58,7 @@ export class Watcher implements WatchHandle {
   slot = -1;
 
   constructor(
-    owner: WatchHub,
+    owner: WatcherOwner,
     sink: WatchSink,
     target: WatchGroup<Watcher> | string,
     at: Pick<Watcher, 'createdRevision' | 'next' | 'progressFloor' | 'startCompacted' | 'client'>,

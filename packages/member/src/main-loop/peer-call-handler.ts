@@ -3,29 +3,33 @@ import { mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { checkLease, checkUser, type HashKvResult, publishedMemberOf } from '@muster/kv';
 import type { NodeId } from '@muster/raft';
+import type { ApplyLoop } from '../apply/apply-loop.ts';
+import type { Applying } from '../apply/effects.ts';
+import type { SnapshotInstaller } from '../apply/snapshot-installer.ts';
 import { holdsToken } from '../apply/watch-permissions.ts';
 import { hashKeys } from '../maintenance/hashing.ts';
 import { isCaughtUp } from '../membership/reconfig-checks.ts';
 import { entriesAfter } from '../replication/recovery.ts';
 import type { LeaseCall, MemberAnswer, MemberCall, Renewal } from '../requests/member-call-codec.ts';
-import type { Member } from './member.ts';
 
 type Done = (answer: MemberAnswer) => void;
 type LeaderCall = LeaseCall | Extract<MemberCall, { type: 'learnerReady' }>;
+
+type AnsweringMember = Applying & { readonly applyLoop: ApplyLoop; readonly installer: SnapshotInstaller };
 
 /**
  * Answers calls from members, including this one. Only the leader answers about leases. It first confirms its leadership
  * with a read-index round, which many calls share. A renewal that succeeds without a write needs only a recent `Confirmation`.
  */
 export class PeerCallHandler {
-  readonly #member: Member;
+  readonly #member: AnsweringMember;
   /** The running hashes by revision. A peer that repeats its call shares the running one. */
   readonly #hashes = new Map<number, Promise<HashKvResult>>();
 
   /** Counts the renewals that wait for a slice, by user. */
   readonly #waiting: Limiter;
 
-  constructor(member: Member) {
+  constructor(member: AnsweringMember) {
     this.#member = member;
     this.#waiting = new Limiter(
       { ...LIMITS.renewalChecks, capacity: member.limits.forwardedMax },

@@ -1,10 +1,19 @@
 import { mark, orElse } from '@muster/base';
 import { decodeConfChange, type Message, type NodeId } from '@muster/raft';
+import type { Applying } from '../apply/effects.ts';
+import type { SnapshotInstaller } from '../apply/snapshot-installer.ts';
 import type { PeerEvent, PeerMessage } from '../host/ports.ts';
-import type { Member } from './member.ts';
+import type { StoreEpoch } from '../maintenance/epoch.ts';
+import type { JoinCheck } from '../membership/join-check.ts';
+
+type ReceivingMember = Applying & {
+  readonly epoch: StoreEpoch;
+  readonly installer: SnapshotInstaller;
+  readonly joinCheck: JoinCheck;
+};
 
 /** Routes an event of the peer transport to the part that handles it. */
-export function onPeerEvent(member: Member, event: PeerEvent): void {
+export function onPeerEvent(member: ReceivingMember, event: PeerEvent): void {
   if (member.phase !== 'running') return;
   const { raft, joinCheck } = member;
   switch (event.type) {
@@ -32,14 +41,14 @@ export function onPeerEvent(member: Member, event: PeerEvent): void {
   member.wake();
 }
 
-function onMessage(member: Member, from: NodeId, message: PeerMessage): void {
+function onMessage(member: ReceivingMember, from: NodeId, message: PeerMessage): void {
   if (message.type === 'raft') return onRaftMessage(member, message.message);
   const { type, id, body } = message;
   if (type === 'request') member.memberCalls.onRequest(from, id, body);
   else if (!member.joinCheck.onResponse(from, id, body)) member.memberCalls.onResponse(from, id, body);
 }
 
-function onRaftMessage(member: Member, message: Message): void {
+function onRaftMessage(member: ReceivingMember, message: Message): void {
   const { joinCheck, memoryLog, limits } = member;
   if (!joinCheck.acceptsFrom(message.from)) return mark('member: raft-message-before-the-join-check');
   // Dropping the entries is the backpressure: the leader waits for an acknowledgement.

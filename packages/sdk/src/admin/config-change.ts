@@ -9,8 +9,8 @@ import {
 import { abortedError, MusterError } from '../core/errors.ts';
 import { CALL_TIMEOUT_MS } from '../core/limits.ts';
 import type { CallOptions } from '../transport/rest-client.ts';
+import type { ApiRequest, ApiResponse } from './api-request.ts';
 import { readRollout } from './config-requests.ts';
-import type { ApiRequest, ApiResponse } from './request.ts';
 
 /** A member that hangs is left this long after the timeout of a request. */
 const WAIT_MS = 5000;

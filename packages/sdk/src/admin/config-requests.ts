@@ -2,7 +2,7 @@
 import type { ConfigRollout } from '@muster/contract';
 import { type Duration, durationMs } from '../core/duration.ts';
 import { CALL_TIMEOUT_MS } from '../core/limits.ts';
-import type { ApiRequest, Query } from './request.ts';
+import type { ApiRequest, Query } from './api-request.ts';
 
 /** Names one layer of a configuration. */
 export type Layer = {

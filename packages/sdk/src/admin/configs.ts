@@ -12,8 +12,8 @@ import type {
 } from '@muster/contract';
 import { type Duration, durationMs } from '../core/duration.ts';
 import { CONFIG_OFFER_TIMEOUT_MS } from '../core/limits.ts';
+import type { ApiRequest } from './api-request.ts';
 import { type Layer, locate, type Poll, poll, readRollout, toConditions } from './config-requests.ts';
-import type { ApiRequest } from './request.ts';
 
 type ListOptions = Omit<Layer, 'name'> & {
   /** Lists the layers of all namespaces. Default: false. */

@@ -22,17 +22,11 @@ import {
   type Traffic,
   type TrafficBy,
 } from '@muster/contract';
-import type { ApiRequest } from './request.ts';
+import type { ApiRequest } from './api-request.ts';
 
+export type { ApiRequest, ApiResponse, Query } from './api-request.ts';
 export { configs } from './configs.ts';
-export {
-  type ApiRequest,
-  type ApiResponse,
-  encodeQuery,
-  encodeRequest,
-  type Query,
-  send,
-} from './request.ts';
+export { encodeQuery, encodeRequest, send } from './request.ts';
 
 type InNamespace = {
   /** The namespace. Default: that of the client. */

@@ -1,6 +1,6 @@
 /** Says in words who has read a secret, changed access or taken a backup. */
 import { parseServiceRole, type RegistryEvent, ROOT } from '@muster/contract';
-import type { Wording } from './describe-event.ts';
+import type { Wording } from './wording.ts';
 
 type Action = NonNullable<RegistryEvent['action']>;
 

@@ -1,10 +1,9 @@
 /** Says in words what an event means. */
 import { DEFAULT_NAMESPACE, type EventType, type RegistryEvent } from '@muster/contract';
-import type { Condition } from '../status/conditions.ts';
+import type { Tone } from '../status/conditions.ts';
 import { wordAccessEvent, wordBackupEvent, wordSecretEvent } from './describe-audit.ts';
 import { wordRules } from './describe-rules.ts';
-
-type Tone = Condition['tone'];
+import type { Wording } from './wording.ts';
 
 const TYPES: Readonly<Record<EventType, true>> = {
   registered: true,
@@ -45,15 +44,6 @@ export const SYNC_STATES: Readonly<Record<string, string>> = {
   refused: 'refuses the importer',
   empty: 'has lost its instances',
   stopped: 'is no longer followed',
-};
-
-/** The subject and the predicate make a sentence. The tone is that of the state to which the event has led. */
-export type Wording = {
-  readonly subject: string;
-  readonly predicate: string;
-  readonly tone: Tone;
-  /** The words before the event's user, if that is not who has done what the predicate says. Default: `by`. */
-  readonly byline?: string;
 };
 
 export function wordEvent(event: RegistryEvent): Wording {

@@ -12,8 +12,11 @@ import { isRunning, isServing } from '../instance/serving.ts';
 /** Up to this share of the calls may fail in a healthy service. */
 export const TOLERATED_ERROR_SHARE = 0.05;
 
+/** Says how good a state is, which decides its colour. */
+export type Tone = 'good' | 'warn' | 'bad' | 'neutral';
+
 /** A state in a word or two, with its colour. The console, `musterd ctl service status` and the alerts all show these states. */
-export type Condition = { readonly tone: 'good' | 'warn' | 'bad' | 'neutral'; readonly state: string };
+export type Condition = { readonly tone: Tone; readonly state: string };
 
 /** What is known besides the registrations. `isComplete` says that all servers have told their traffic. */
 export type StatusFacts = {

@@ -19,7 +19,7 @@ import { foregroundClock } from '../process/node-clock.ts';
 import { onShutdown, SIGNALS } from '../process/shutdown-hooks.ts';
 import type { AppServer } from './app-server.ts';
 import { computeLingerMs, createEmptyReport, type DrainReport, pollObservers } from './observers.ts';
-import type { RegisterContext } from './register.ts';
+import type { RegisterContext } from './register-context.ts';
 
 /**
  * Requests in flight may outlast the other steps of a shutdown by this much. Not so in the first process of a container,

@@ -12,11 +12,34 @@ import {
 } from '@muster/services';
 import { formatDuration } from '../../core/duration.ts';
 import { checkOptions, omitUndefined } from '../../core/options.ts';
+import type { RegisterOptions as CommonOptions } from '../../services/services.ts';
 import { REGISTER_OPTIONS } from '../../services/services.ts';
-import type { AppServer } from './app-server.ts';
+import type { AppServer, BunServer, DenoServer, NodeServer } from './app-server.ts';
+import type { ShutdownOptions } from './graceful-shutdown.ts';
 import type { Check } from './health-check.ts';
-import type { RegisterOptions } from './register.ts';
 import { intervalMs, validate } from './validation.ts';
+
+/** A field that is not given is read from its variable, such as MUSTER_ZONE, MUSTER_VERSION or MUSTER_ADDRESS. */
+export type RegisterOptions = Omit<CommonOptions, 'check'> & {
+  /**
+   * The instance's server, from `node:http`, Express, Fastify, Hono, Nest, `Bun.serve` or `Deno.serve`. The URL is
+   * derived from it once it listens. A shutdown signal or `server.close()` drains the instance before the server
+   * stops. A server of `node:http` responds with 421 to calls by name that are meant for another service.
+   * It also counts its answers, for the traffic figures and for trials of configurations.
+   * Under Next.js, its server is the default if `port` or `url` names its port.
+   */
+  readonly server?: NodeServer | BunServer | DenoServer;
+  /**
+   * A probe that decides the instance's health, such as `{ http: '/healthz' }`. It excludes `health`. Default: MUSTER_CHECK, or
+   * else none.
+   */
+  readonly check?: Check;
+  /**
+   * How the instance leaves on a signal. With `false` the SDK handles no signal for it. By default SIGTERM and SIGINT drain the
+   * instance, close its `server` and deregister it.
+   */
+  readonly shutdown?: false | ShutdownOptions;
+};
 
 const { namespace, ...FIELDS } = REGISTRATION_FIELDS;
 

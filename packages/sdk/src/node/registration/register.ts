@@ -2,7 +2,6 @@ import { withBrackets } from '@muster/base';
 import { qualifyName } from '@muster/calls';
 import { parseUrlPort } from '@muster/contract';
 import { checkValues, INSTANCE_FIELDS, toConfirmedName } from '@muster/services';
-import type { InternalClient } from '../../client.ts';
 import type { Logger } from '../../core/events.ts';
 import { WAIT_WARN_MS } from '../../core/limits.ts';
 import type {
@@ -11,48 +10,24 @@ import type {
   InstanceDescription,
   InternalRegistration,
 } from '../../services/services.ts';
-import type { RestClient } from '../../transport/rest-client.ts';
 import type { Tls } from '../process/environment.ts';
 import { allowAnswerReports } from '../traffic/answer-reports.ts';
-import { AppServer, type BunServer, type DenoServer, type NodeServer } from './app-server.ts';
+import { AppServer } from './app-server.ts';
 import { Confirmer } from './confirmer.ts';
-import {
-  type DrainOptions,
-  GracefulShutdown,
-  parseShutdownOptions,
-  type ShutdownOptions,
-} from './graceful-shutdown.ts';
-import { type Check, createHealthCheck } from './health-check.ts';
+import { type DrainOptions, GracefulShutdown, parseShutdownOptions } from './graceful-shutdown.ts';
+import { createHealthCheck } from './health-check.ts';
 import { warnOfIdleLane } from './lane-warning.ts';
 import { answerLoadProbes } from './load-probes.ts';
 import { serveName } from './misdirected.ts';
 import type { DrainReport } from './observers.ts';
 import { reportOwnAnswers } from './own-answers.ts';
+import type { RegisterContext } from './register-context.ts';
+import type { RegisterOptions } from './register-options.ts';
 import { resolveOptions, toRestCheck } from './register-options.ts';
 import { ServerUrl } from './server-url.ts';
 import { validate } from './validation.ts';
 
-/** A field that is not given is read from its variable, such as MUSTER_ZONE, MUSTER_VERSION or MUSTER_ADDRESS. */
-export type RegisterOptions = Omit<CommonOptions, 'check'> & {
-  /**
-   * The instance's server, from `node:http`, Express, Fastify, Hono, Nest, `Bun.serve` or `Deno.serve`. The URL is
-   * derived from it once it listens. A shutdown signal or `server.close()` drains the instance before the server
-   * stops. A server of `node:http` responds with 421 to calls by name that are meant for another service.
-   * It also counts its answers, for the traffic figures and for trials of configurations.
-   * Under Next.js, its server is the default if `port` or `url` names its port.
-   */
-  readonly server?: NodeServer | BunServer | DenoServer;
-  /**
-   * A probe that decides the instance's health, such as `{ http: '/healthz' }`. It excludes `health`. Default: MUSTER_CHECK, or
-   * else none.
-   */
-  readonly check?: Check;
-  /**
-   * How the instance leaves on a signal. With `false` the SDK handles no signal for it. By default SIGTERM and SIGINT drain the
-   * instance, close its `server` and deregister it.
-   */
-  readonly shutdown?: false | ShutdownOptions;
-};
+export type { RegisterOptions };
 
 /** An instance that the client keeps registered until it is drained or closed. */
 export interface Registration extends Omit<CommonRegistration, 'drain'> {
@@ -62,15 +37,6 @@ export interface Registration extends Omit<CommonRegistration, 'drain'> {
    */
   drain(options?: DrainOptions): Promise<DrainReport>;
 }
-
-export type RegisterContext = {
-  readonly client: InternalClient;
-  readonly restClient: RestClient;
-  readonly namespace: string | undefined;
-  readonly logger: Logger;
-  readonly readTls: () => Tls;
-  readonly reportTraffic: boolean;
-};
 
 /** Adds what only Node can do to the common `register`: it derives the URL, runs the check and shuts down gracefully. */
 export async function registerInstance(

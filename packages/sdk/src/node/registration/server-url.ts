@@ -12,7 +12,8 @@ import type { Registration } from '../../services/services.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import type { AppServer, BoundAddress } from './app-server.ts';
 import { findAddressTowards, findInterface } from './local-address.ts';
-import type { RegisterContext, RegisterOptions } from './register.ts';
+import type { RegisterContext } from './register-context.ts';
+import type { RegisterOptions } from './register-options.ts';
 
 /** Derives the URL of a server, and keeps it true when the address of the host changes. */
 export class ServerUrl {
