@@ -15,6 +15,9 @@
  * | `role:viewer+lane:alice` | all holders of tokens to whom an issuer's rule gives these roles |
  * | `muster-gateway/orders` | a stand-alone gateway that calls etcd in the name of `orders` |
  */
+
+import type { LaneScope } from './lane-scope.ts';
+import { parseLaneNamespace, toLaneNamespace } from './lane-scope.ts';
 import { DEFAULT_NAMESPACE, isNamespace, isServiceName } from './resource-names.ts';
 
 const SERVICE_ROLE_PREFIX = 'service:';
@@ -44,16 +47,14 @@ const GRANT_KINDS = ['lane', 'rollout'] as const;
 export type GrantKind = (typeof GRANT_KINDS)[number];
 
 /** The right to read or to publish some configurations in a namespace, or in one of its lanes. */
-export type ConfigGrant = {
+export type ConfigGrant = LaneScope & {
   /** The field of the access file that gives it. */
   readonly kind: 'config' | 'publish';
-  readonly ns: string;
-  readonly lane?: string | undefined;
   /** A name, or the beginning of names followed by a star. */
   readonly pattern: string;
 };
 
-const CONFIG_ROLE = /^(config|publish):(?:~([^./]+)\.)?([^/]+)\/(.+)$/;
+const CONFIG_ROLE = /^(config|publish):([^/]+)\/(.+)$/;
 
 /** What a user or a rule is given. */
 export type AccessGrant = {
@@ -120,13 +121,14 @@ export function parseGrantRole(role: string): { kind: GrantKind; ns: string; nam
 
 /** The role always has the namespace, because the name of a configuration may have a slash. */
 export function toConfigRole({ kind, ns, lane, pattern }: ConfigGrant): string {
-  return `${kind}:${lane === undefined ? '' : `~${lane}.`}${ns}/${pattern}`;
+  return `${kind}:${toLaneNamespace(ns, lane)}/${pattern}`;
 }
 
 /** Returns what a role grants of configurations, or `undefined` for a role of another kind. */
 export function parseConfigRole(role: string): ConfigGrant | undefined {
-  const [, kind, lane, ns, pattern] = CONFIG_ROLE.exec(role) ?? [];
-  return ns && pattern ? { kind: kind as ConfigGrant['kind'], ns, lane, pattern } : undefined;
+  const [, kind, namespace, pattern] = CONFIG_ROLE.exec(role) ?? [];
+  if (!namespace || !pattern) return undefined;
+  return { kind: kind as ConfigGrant['kind'], ...parseLaneNamespace(namespace), pattern };
 }
 
 /** Whether a role is one that `AccessGrant.grants` can have. */

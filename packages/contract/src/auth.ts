@@ -11,6 +11,7 @@ import {
 } from './access-names.ts';
 import { CONFIG_PREFIX } from './config-keys.ts';
 import { KvError } from './errors.ts';
+import { parseLaneNamespace } from './lane-scope.ts';
 import { isPrefixPattern } from './patterns.ts';
 import { DEFAULT_NAMESPACE } from './resource-names.ts';
 
@@ -158,10 +159,10 @@ export function readClaim(claims: object, path: string): string[] {
   });
 }
 
-const SERVICE_KEY = /^\/muster\/(?:~([^./]+)\.)?([^/]+)\/services\/([^/]*)(\/.)?/;
+const SERVICE_KEY = /^\/muster\/([^/]+)\/services\/([^/]*)(\/.)?/;
 const CHECK_KEY = /^\/muster(?:\/_health|-secrets)\/checks\/([^/]+)\/([^/]+)\//;
-const CONFIG_KEY = /^config\/(?:@(?:~([^./]+)\.)?([^/]+)\/)?([^@]*[^@/])(?:@|$)/;
-const SECRET_CONFIG_KEY = /^\/muster-secrets\/configs\/(?:~([^./]+)\.)?([^/]+)\/(.+)/;
+const CONFIG_KEY = /^config\/(?:@([^/]+)\/)?([^@]*[^@/])(?:@|$)/;
+const SECRET_CONFIG_KEY = /^\/muster-secrets\/configs\/([^/]+)\/(.+)/;
 const SHOWN_CHARS = 200;
 
 /**
@@ -175,7 +176,8 @@ export function suggestAccessLine(
   hasRole = false,
 ): string {
   const shownKey = key.slice(0, SHOWN_CHARS);
-  const [, lane, ns = DEFAULT_NAMESPACE, name, instance] = SERVICE_KEY.exec(shownKey) ?? [];
+  const [, namespace = DEFAULT_NAMESPACE, name, instance] = SERVICE_KEY.exec(shownKey) ?? [];
+  const { ns, lane } = parseLaneNamespace(namespace);
   const configLine = suggestConfigLine(access, shownKey, user, hasRole);
   if (configLine) return configLine;
 
@@ -201,9 +203,10 @@ function suggestConfigLine(
   hasRole: boolean,
 ): string | undefined {
   const secret = SECRET_CONFIG_KEY.exec(key);
-  const [, lane, ns = DEFAULT_NAMESPACE, name] = secret ?? CONFIG_KEY.exec(key) ?? [];
+  const [, namespace = DEFAULT_NAMESPACE, name] = secret ?? CONFIG_KEY.exec(key) ?? [];
   if (name === undefined || (secret && (hasRole || access === 'write'))) return undefined;
 
+  const { ns, lane } = parseLaneNamespace(namespace);
   const home = hasRole ? DEFAULT_NAMESPACE : splitServiceName(user ?? '').ns;
   const isOwn = lane === undefined && (ns === home || (ns === DEFAULT_NAMESPACE && access === 'read'));
   const names = `[${/^\w[\w./-]*$/.test(name) ? name : JSON.stringify(name)}]`;
@@ -237,12 +240,14 @@ function suggestField(access: 'read' | 'write', key: string, user: string | unde
   const own = splitServiceName(user ?? '');
   const isOwn = (ns?: string, name?: string) => user === undefined || (ns === own.ns && name === own.name);
 
-  const [, lane, ns, name] = SERVICE_KEY.exec(key) ?? [];
-  if (lane !== undefined) return isOwn(ns, name) ? `lanes: [${lane}]` : undefined;
-  if (ns !== undefined)
+  const [, namespace, name] = SERVICE_KEY.exec(key) ?? [];
+  if (namespace !== undefined) {
+    const { ns, lane } = parseLaneNamespace(namespace);
+    if (lane !== undefined) return isOwn(ns, name) ? `lanes: [${lane}]` : undefined;
     return access === 'read'
       ? suggestCallsField(ns, key.endsWith(`/services/${name}`) ? `${name}*` : `${name}`, own.ns)
       : undefined;
+  }
 
   const [, checkedNs, checked] = CHECK_KEY.exec(key) ?? [];
   if (checked !== undefined) return isOwn(checkedNs, checked) ? 'checks: true' : undefined;

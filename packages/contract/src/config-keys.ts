@@ -2,6 +2,8 @@
  * The keys of configurations that clients can see or need permissions for. `config/<name>` holds the promoted value of the default
  * namespace as JSON, as a copy of what the servers keep for themselves. Earlier releases also kept versions in `config/<name>@<number>`.
  */
+
+import type { LaneScope } from './lane-scope.ts';
 import { DEFAULT_NAMESPACE } from './resource-names.ts';
 
 /** A name consists of segments separated by `/`, without `@` or white space. */
@@ -91,3 +93,6 @@ export function decodeConfigVersion(key: string, value: string): CopiedVersion |
     return undefined;
   }
 }
+
+/** Names what one namespace, or one of its lanes, lays over the configuration `name`. */
+export type LayerId = LaneScope & { readonly name: string };

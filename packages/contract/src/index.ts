@@ -85,6 +85,7 @@ export {
   isConfigFormat,
   type TextFormat,
 } from './config-formats.ts';
+export type { LayerId } from './config-keys.ts';
 export {
   CONFIG_HEADS_PREFIX,
   CONFIG_PREFIX,
@@ -148,6 +149,7 @@ export {
 export { fromBase64, idFromHex, idToHex, leaseIdFromHex, toBase64, toBase64Url } from './json/json-codec.ts';
 export { tokenEnd, tokenStart, valueEnd } from './json/json-tokens.ts';
 export { JSON_DEPTH_MAX, type JsonBody, parseJsonBody, repeatedName } from './json-body.ts';
+export { type LaneScope, parseLaneNamespace, toLaneNamespace } from './lane-scope.ts';
 export { findLatencyBin } from './latency-bins.ts';
 export {
   CTL_LOCK_HOLDER,

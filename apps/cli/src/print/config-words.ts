@@ -1,36 +1,33 @@
 /** How the commands name layers, authors and readers. The results are not yet printable. */
 
+import type { LaneScope, LayerId } from '@muster/contract';
 import { type ConfigFields, type ConfigReader, DEFAULT_NAMESPACE, type ReaderCounts } from '@muster/contract';
 
 const FIELDS_SHOWN = 3;
 const TROUBLES = ['refused', 'silent', 'behind', 'ahead'] as const;
 
-export type LayerScope = { readonly ns: string; readonly lane?: string | undefined };
-export type PrintedLayer = LayerScope & { readonly name: string };
-
 export const count = (n: number, noun: string): string => `${n} ${noun}${n === 1 ? '' : 's'}`;
 
-export const describeScope = ({ ns, lane }: LayerScope): string =>
+export const describeScope = ({ ns, lane }: LaneScope): string =>
   `${lane ? `lane ${lane} of ` : ''}namespace ${ns}`;
 
 /** A default layer has only its name. */
-export function nameLayer(layer: PrintedLayer): string {
+export function nameLayer(layer: LayerId): string {
   const isDefault = layer.ns === DEFAULT_NAMESPACE && layer.lane === undefined;
   return isDefault ? layer.name : `${layer.name} in ${describeScope(layer)}`;
 }
 
 /** Orders layers by name, and those of one name with the default first. */
-export function compareLayers(a: PrintedLayer, b: PrintedLayer): number {
-  const toKey = ({ name, ns, lane = '' }: PrintedLayer) =>
-    `${name} ${ns === DEFAULT_NAMESPACE ? '' : ns} ${lane}`;
+export function compareLayers(a: LayerId, b: LayerId): number {
+  const toKey = ({ name, ns, lane = '' }: LayerId) => `${name} ${ns === DEFAULT_NAMESPACE ? '' : ns} ${lane}`;
   return toKey(a) < toKey(b) ? -1 : 1;
 }
 
 /** Returns a scope as the access file writes it, for a column. */
-export const formatScope = ({ ns, lane }: LayerScope): string => (lane ? `${ns}/${lane}` : ns);
+export const formatScope = ({ ns, lane }: LaneScope): string => (lane ? `${ns}/${lane}` : ns);
 
 /** Returns the flags that select a scope, each after a space. */
-export const toScopeFlags = ({ ns, lane }: LayerScope): string =>
+export const toScopeFlags = ({ ns, lane }: LaneScope): string =>
   ` --namespace ${ns}${lane ? ` --lane ${lane}` : ''}`;
 
 /** While users are off there is no login, and only `for` is known. */

@@ -2,11 +2,11 @@
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { bool, CommandFailure, groupFlags, string } from '@muster/cli/command-line';
-import { DEFAULT_NAMESPACE } from '@muster/contract';
+import { DEFAULT_NAMESPACE, toLaneNamespace } from '@muster/contract';
 import { type Client, type ConnectOptions, MusterError } from '@muster/sdk';
 import { type ClientWithCalls, connectWithCalls } from '@muster/sdk/calls';
 import { type DefaultRegistry, findRegistry } from '@muster/sdk/project';
-import { servicesPrefix, toLaneNamespace } from '@muster/services';
+import { servicesPrefix } from '@muster/services';
 import { dropInheritedLogin, findOtherCredentials, useLogin } from './login-store.ts';
 import { describeForeign, endpoints } from './project.ts';
 

@@ -2,9 +2,9 @@
 import { createHash } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { orElse } from '@muster/base';
-import { DEFAULT_NAMESPACE } from '@muster/contract';
+import { DEFAULT_NAMESPACE, toLaneNamespace } from '@muster/contract';
 import type { Client, Lock, MusterError } from '@muster/sdk';
-import { servicesPrefix, toLaneNamespace } from '@muster/services';
+import { servicesPrefix } from '@muster/services';
 import { type ChangeLock, DEADLINES, type FailedAttempt, type ServiceSpec } from '@muster/supervisor';
 import type { SharedClient } from './agent.ts';
 

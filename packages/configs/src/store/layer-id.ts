@@ -1,24 +1,21 @@
-import { type ConfigLayer, type ConfigSelection, DEFAULT_NAMESPACE } from '@muster/contract';
-import { toLaneNamespace } from '@muster/services';
+import type { LaneScope, LayerId } from '@muster/contract';
+import { type ConfigLayer, type ConfigSelection, DEFAULT_NAMESPACE, toLaneNamespace } from '@muster/contract';
 
-/** Names what one namespace, or one of its lanes, lays over a configuration. */
-export type LayerId = { readonly name: string; readonly ns: string; readonly lane?: string | undefined };
+export type { LayerId };
 
 /** Names what a reader follows. A later name wins. */
-export type LayerSelection = {
+export type LayerSelection = LaneScope & {
   readonly names: readonly string[];
-  readonly ns: string;
-  readonly lane?: string | undefined;
   /** The format of the file that the reader writes, or `variables`. Values then keep their spelling. */
   readonly format?: ConfigSelection['format'];
 };
 
 /** Returns the namespace under which a layer is stored and permitted. */
-export const getScope = ({ ns, lane }: Omit<LayerId, 'name'>): string => toLaneNamespace(ns, lane);
+export const getScope = ({ ns, lane }: LaneScope): string => toLaneNamespace(ns, lane);
 
 export const toLayerKey = (id: LayerId): string => `${getScope(id)}/${id.name}`;
 
-export const isDefaultLayer = ({ ns, lane }: Omit<LayerId, 'name'>): boolean =>
+export const isDefaultLayer = ({ ns, lane }: LaneScope): boolean =>
   ns === DEFAULT_NAMESPACE && lane === undefined;
 
 export const toDefaultLayer = (name: string): LayerId => ({ name, ns: DEFAULT_NAMESPACE });

@@ -1,4 +1,6 @@
 /** Answers a client's questions about configurations. Each answer includes every write that was acknowledged before the call. */
+
+import type { LaneScope } from '@muster/contract';
 import {
   type ConfigDiff,
   type ConfigHistory,
@@ -37,7 +39,7 @@ import type { PlainKeys, StoreParts } from './parts.ts';
 import type { ChangeRecord, LayerVersion } from './records.ts';
 
 /** The fields are those of `GET /v1/configs`. */
-export type ListQuery = Omit<LayerId, 'name'> & {
+export type ListQuery = LaneScope & {
   readonly all?: boolean | undefined;
   readonly deleted?: boolean | undefined;
   readonly prefix?: string | undefined;

@@ -10,9 +10,10 @@ import {
   permitted,
   type RegistryEvent,
   toConfigLayerKey,
+  toLaneNamespace,
 } from '@muster/contract';
 import type { EtcdApi, EtcdCallOptions, ResponseHeader } from '@muster/kv';
-import { EVENTS_PREFIX, EVENTS_SPAN, toLaneNamespace } from '@muster/services';
+import { EVENTS_PREFIX, EVENTS_SPAN } from '@muster/services';
 import type { StoreContext } from '@muster/store-access';
 import { ServerSession } from '../election/session.ts';
 import { ReadAccess } from '../store/read-access.ts';

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng, runSteps, utf8 } from '@muster/base';
-import { type InstancePut, KvError } from '@muster/contract';
-import { toLaneNamespace } from '@muster/services';
+import { type InstancePut, KvError, toLaneNamespace } from '@muster/contract';
 import { codeOf, withUsers } from '../../../member/test/auth-harness.ts';
 import { SimCluster } from '../../../member/test/sim-cluster.ts';
 import { remote } from '../../test/remote.ts';

@@ -1,7 +1,7 @@
 /** The registration of an instance by its owner. */
 
 import { assert } from '@muster/base';
-import { type InstancePut, KvError } from '@muster/contract';
+import { type InstancePut, KvError, parseLaneNamespace } from '@muster/contract';
 import type { KeyValue, ResponseHeader } from '@muster/kv';
 import { decodeStored, hasAddress, parseRegistration, type StoredInstance } from '@muster/services';
 import { implicitLeaseId, isImplicitLease, revokeGranted, revokeUnused } from '@muster/store-access';
@@ -71,7 +71,7 @@ async function registerWithRetries(
   const { writer, name, call } = change;
   const { put, ttlSeconds, lease: wanted } = registration;
   assert(
-    put.lane === undefined || name.ns.startsWith(`~${put.lane}.`),
+    put.lane === undefined || put.lane === parseLaneNamespace(name.ns).lane,
     'an instance in a lane has its namespace',
   );
   const login =

@@ -7,8 +7,9 @@ import {
   type KvEvent,
   type KvItem,
   type RegistrationResult,
+  toLaneNamespace,
 } from '@muster/contract';
-import { servicesPrefix, toLaneNamespace } from '@muster/services';
+import { servicesPrefix } from '@muster/services';
 import { closedError, type MusterError, toMusterError } from '../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../core/events.ts';
 import {

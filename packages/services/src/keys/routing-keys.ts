@@ -1,6 +1,6 @@
 /** The keys of rules and lanes. They lie outside those of services, so that the permission to register does not cover them. */
 import { utf8 } from '@muster/base';
-import { isLaneName, isNamespace, isServiceName } from '@muster/contract';
+import { isLaneName, isNamespace, isServiceName, parseLaneNamespace } from '@muster/contract';
 import { instanceOfKey, REGISTRY_PREFIX } from './service-keys.ts';
 
 /** Covers the keys below, and the namespaces of `toLaneNamespace`. */
@@ -28,7 +28,9 @@ export function parseRoutingKey(key: string): RoutingKey | undefined {
       ? { kind, ns, service }
       : undefined;
   const instance = instanceOfKey(key);
-  const [, lane = '', own = ''] = /^(.+?)\.(.+)$/.exec(kind) ?? [];
-  if (!instance || !isLaneName(lane) || !isNamespace(own)) return undefined;
+  if (!instance) return undefined;
+
+  const { ns: own, lane = '' } = parseLaneNamespace(instance.namespace);
+  if (!isLaneName(lane) || !isNamespace(own)) return undefined;
   return { kind: 'instance', ns: own, service: instance.service, lane, id: instance.id };
 }

@@ -36,13 +36,6 @@ export function serviceOfPrefix(key: string): { readonly ns: string; readonly na
   return ns === undefined ? undefined : { ns, name: slash ? name : `${name}*` };
 }
 
-/**
- * Returns the namespace in whose keys the instances of a lane are kept. No request can name it, so no reader that is unaware of
- * lanes ever finds them, and one prefix is the permission for one lane.
- */
-export const toLaneNamespace = (namespace: string, lane: string | undefined): string =>
-  lane === undefined ? namespace : `~${lane}.${namespace}`;
-
 export const describeLanesOff = (namespace: string): string =>
   `lanes are off in the namespace ${namespace}; an operator allows them with: musterd ctl lane allow --namespace ${namespace}`;
 

@@ -31,6 +31,7 @@ import {
   splitServiceName,
   toConfigRole,
   toGrantRole,
+  toLaneNamespace,
 } from '@muster/contract';
 import type { Permission, PermissionType } from '@muster/kv';
 import {
@@ -38,7 +39,6 @@ import {
   CHECK_SECRETS_PREFIX,
   REGISTRY_PREFIX,
   servicesPrefix,
-  toLaneNamespace,
   toOriginKey,
   toRulesKey,
 } from '@muster/services';

@@ -9,9 +9,9 @@ import {
   toConfigHistoryPrefix,
   toConfigLayerKey,
   toConfigSecretKey,
+  toLaneNamespace,
 } from '@muster/contract';
 import type { Permission, PermissionType } from '@muster/kv';
-import { toLaneNamespace } from '@muster/services';
 
 type Scope = Pick<ConfigGrant, 'ns' | 'lane'>;
 

@@ -6,6 +6,7 @@ import {
   joinServiceName,
   parseConfigRole,
   parseGrantRole,
+  parseLaneNamespace,
   ROOT,
   splitServiceName,
 } from '@muster/contract';
@@ -24,9 +25,9 @@ type Item = {
 /** An item with the permissions that it adds to its service. */
 type Explanation = Item & { readonly permissions: readonly Permission[] };
 
-const SERVICES_KEY = /^\/muster\/(?:~([^./]+)\.)?([^/]+)\/services\/(.*)$/;
-const SECRET_KEY = new RegExp(`^${CONFIG_SECRETS_PREFIX}(?:~([^./]+)\\.)?([^/]+)/(.*)$`);
-const LAYER_KEY = /^config\/(?:@(?:~([^./]+)\.)?([^/]+)\/)?(.*)$/;
+const SERVICES_KEY = /^\/muster\/([^/]+)\/services\/(.*)$/;
+const SECRET_KEY = new RegExp(`^${CONFIG_SECRETS_PREFIX}([^/]+)/(.*)$`);
+const LAYER_KEY = /^config\/(?:@([^/]+)\/)?(.*)$/;
 /** These fields take one value and no list. */
 const SCALARS = ['role', 'checks'];
 
@@ -98,15 +99,15 @@ function explain(user: string, held: readonly Permission[]): Explanation[] {
 function guessItems(user: string, { type, key: bytes, rangeEnd }: Permission): Item[] {
   const home = splitServiceName(user).ns;
   const key = utf8Text(bytes);
-  const toConfigItem = (field: string, [, lane, ns = DEFAULT_NAMESPACE, name]: RegExpExecArray): Item => ({
-    field,
-    scope: toScope(ns, lane, home),
-    value: rangeEnd?.length ? `${name}*` : (name as string),
-  });
+  const toConfigItem = (field: string, [, namespace = DEFAULT_NAMESPACE, name]: RegExpExecArray): Item => {
+    const { ns, lane } = parseLaneNamespace(namespace);
+    return { field, scope: toScope(ns, lane, home), value: rangeEnd?.length ? `${name}*` : (name as string) };
+  };
 
   const service = SERVICES_KEY.exec(key);
   if (service) {
-    const [, lane, ns = '', rest = ''] = service;
+    const [, namespace = '', rest = ''] = service;
+    const { ns, lane } = parseLaneNamespace(namespace);
     const pattern = rest.endsWith('/') ? rest.slice(0, -1) : `${rest}*`;
     if (lane !== undefined) return [{ field: 'lanes', value: lane }];
     return [{ field: type === 'read' ? 'calls' : 'sync', value: joinServiceName(ns, pattern, home) }];

@@ -2,16 +2,15 @@
 
 import { basename, dirname, extname, join } from 'node:path';
 import { printable } from '@muster/base';
-import { type ConfigChangedLayer, type ConfigRollout, DEFAULT_NAMESPACE } from '@muster/contract';
+import {
+  type ConfigChangedLayer,
+  type ConfigRollout,
+  DEFAULT_NAMESPACE,
+  type LayerId,
+} from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
 import type { RunVerb } from '../../parser/command.ts';
-import {
-  compareLayers,
-  count,
-  formatScope,
-  type PrintedLayer,
-  summarizeFields,
-} from '../../print/config-words.ts';
+import { compareLayers, count, formatScope, summarizeFields } from '../../print/config-words.ts';
 import { listView, type PrintView } from '../../print/printer.ts';
 import { CommandFailure, Exit, onlyArg } from '../../process/failure.ts';
 import { openRegistry } from '../service/scope.ts';
@@ -25,7 +24,7 @@ const USUAL_NAMESPACES =
   /^(dev|development|local|test|testing|qa|uat|stage|staging|preprod|prod|production)$/i;
 const HINTS_MAX = 10;
 
-type File = PrintedLayer & { readonly file: string };
+type File = LayerId & { readonly file: string };
 
 export const applyFolder: RunVerb<typeof APPLY_FLAGS> = async (call) => {
   const folder = onlyArg(call.args, 'config apply needs a folder as its argument');
@@ -72,7 +71,7 @@ function listHints(files: readonly File[]): string[] {
   });
 }
 
-function toFolderView(files: readonly PrintedLayer[], rollout: ConfigRollout): PrintView {
+function toFolderView(files: readonly LayerId[], rollout: ConfigRollout): PrintView {
   const changed = rollout.state === 'unchanged' ? [] : rollout.layers.toSorted(compareLayers);
   const rows = changed.map((layer) => [
     layer.name,
@@ -82,7 +81,7 @@ function toFolderView(files: readonly PrintedLayer[], rollout: ConfigRollout): P
     summarizeFields(layer.fields),
   ]);
 
-  const identify = (layer: PrintedLayer): string => `${layer.name} ${formatScope(layer)}`;
+  const identify = (layer: LayerId): string => `${layer.name} ${formatScope(layer)}`;
   const differing = new Set([...changed, ...(rollout.drift ?? [])].map(identify));
   const unchanged = files.filter((file) => !differing.has(identify(file))).length;
   const rest = unchanged > 0 ? [`${count(unchanged, 'file')} unchanged\n`] : [];

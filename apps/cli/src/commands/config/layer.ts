@@ -1,19 +1,19 @@
 /** Finds the layer that a command line names, and reads from it. */
 
+import type { LaneScope, LayerId } from '@muster/contract';
 import { type ConfigSummary, isConfigName } from '@muster/contract';
 import { type ApiRequest, type ApiResponse, configs } from '@muster/sdk/admin';
 import { findProblem, type RegistryClient } from '../../client/registry.ts';
 import type { VerbCall } from '../../parser/command.ts';
-import type { LayerScope, PrintedLayer } from '../../print/config-words.ts';
 import { badArgs, CommandFailure } from '../../process/failure.ts';
 import { readLane, readNamespace } from '../service/scope.ts';
 
 const NAMES_SHOWN = 20;
 
-export const readScope = (call: VerbCall): LayerScope => ({ ns: readNamespace(call), lane: readLane(call) });
+export const readScope = (call: VerbCall): LaneScope => ({ ns: readNamespace(call), lane: readLane(call) });
 
 /** Takes the name from the first of at most `argsMax` arguments. */
-export function readLayer(call: VerbCall, verb: string, argsMax = 1): PrintedLayer {
+export function readLayer(call: VerbCall, verb: string, argsMax = 1): LayerId {
   const [name] = call.args;
   if (call.args.length > argsMax)
     throw badArgs(`config ${verb} takes ${argsMax} arguments at most, got ${call.args.length}`);
@@ -36,7 +36,7 @@ export function parseVersion(text: string | undefined): number | undefined {
 /** Sends a request about a layer. If no configuration has its name, the failure lists those that exist. */
 export async function sendAbout<T>(
   registry: RegistryClient,
-  { name, ...scope }: PrintedLayer,
+  { name, ...scope }: LayerId,
   request: ApiRequest<T>,
 ): Promise<ApiResponse<T>> {
   try {
@@ -64,7 +64,7 @@ export function findBody<T>(registry: RegistryClient, request: ApiRequest<T>): P
 /** Reads all pages of the list. */
 export async function listConfigs(
   registry: RegistryClient,
-  options: Partial<LayerScope> & { readonly all?: boolean; readonly deleted?: true | undefined },
+  options: Partial<LaneScope> & { readonly all?: boolean; readonly deleted?: true | undefined },
 ): Promise<ConfigSummary[]> {
   const pages: (readonly ConfigSummary[])[] = [];
   let after: string | undefined;

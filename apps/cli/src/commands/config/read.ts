@@ -6,6 +6,7 @@ import {
   type ConfigVersion,
   decodeBinaryValue,
   decodeVerbatim,
+  type LayerId,
   toBase64,
 } from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
@@ -16,7 +17,6 @@ import {
   describeAuthor,
   describeOutcome,
   formatScope,
-  type PrintedLayer,
   summarizeFields,
 } from '../../print/config-words.ts';
 import { listView, type PrintView, rowText } from '../../print/printer.ts';
@@ -46,7 +46,7 @@ export const showConfig: RunVerb<typeof GET_FLAGS> = async (call) => {
 async function showSource(
   call: VerbCall,
   registry: RegistryClient,
-  layer: PrintedLayer,
+  layer: LayerId,
   wanted: number | undefined,
 ): Promise<PrintView> {
   const origins =
@@ -118,7 +118,7 @@ function describeState({ state, current, reason }: ConfigVersion): string {
 }
 
 /** Returns the JSON of each version that has a value. A listing never shows that of a secret. */
-async function readTexts(registry: RegistryClient, layer: PrintedLayer, versions: readonly ConfigVersion[]) {
+async function readTexts(registry: RegistryClient, layer: LayerId, versions: readonly ConfigVersion[]) {
   const texts = new Map<number, string | undefined>();
   const origins = await findBody(registry, configs.layers(layer));
   if (!origins || origins.secret) return texts;

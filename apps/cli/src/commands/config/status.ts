@@ -7,6 +7,7 @@ import type {
   ConfigRollout,
   ConfigSummary,
   ConfigVersion,
+  LayerId,
 } from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
 import type { RunVerb } from '../../parser/command.ts';
@@ -16,7 +17,6 @@ import {
   describeOutcome,
   describeScope,
   formatScope,
-  type PrintedLayer,
 } from '../../print/config-words.ts';
 import { listView } from '../../print/printer.ts';
 import { badArgs } from '../../process/failure.ts';
@@ -87,11 +87,7 @@ export const showStatus: RunVerb<typeof STATUS_FLAGS> = async (call) => {
   if (rollout && call.flags.wait) requireSuccess(rollout);
 };
 
-function summarize(
-  layer: PrintedLayer,
-  rollout: ConfigRollout | undefined,
-  list: ConfigReaderList,
-): string[] {
+function summarize(layer: LayerId, rollout: ConfigRollout | undefined, list: ConfigReaderList): string[] {
   const { counts, more, unknown = [] } = list;
   return [
     ...(rollout ? [describeLatest(layer, rollout)] : []),
@@ -114,7 +110,7 @@ function describeUndoneWrite(
     : [];
 }
 
-function describeLatest({ name, ns, lane }: PrintedLayer, rollout: ConfigRollout): string {
+function describeLatest({ name, ns, lane }: LayerId, rollout: ConfigRollout): string {
   const { layers, state, startedAt, reason, held } = rollout;
   const own = layers.find((layer) => layer.name === name && layer.ns === ns && layer.lane === lane);
   const change = `version ${own?.version} by ${describeAuthor(rollout)} at ${startedAt}`;

@@ -1,10 +1,10 @@
 /** `config set`, `patch`, `rollback` and `delete`. Each starts a change of one layer, follows it, and prints its result. */
 
 import { printable } from '@muster/base';
-import type { ConfigChangedLayer, ConfigFieldEdit, ConfigRollout } from '@muster/contract';
+import type { ConfigChangedLayer, ConfigFieldEdit, ConfigRollout, LayerId } from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
 import type { RunVerb, VerbCall } from '../../parser/command.ts';
-import { describeScope, nameLayer, type PrintedLayer } from '../../print/config-words.ts';
+import { describeScope, nameLayer } from '../../print/config-words.ts';
 import type { PrintView } from '../../print/printer.ts';
 import { badArgs } from '../../process/failure.ts';
 import { openRegistry } from '../service/scope.ts';
@@ -84,10 +84,10 @@ function readCondition({ flags }: VerbCall<typeof ROLLBACK_FLAGS>): {
   return { ifVersion };
 }
 
-const isSameLayer = (a: PrintedLayer, b: PrintedLayer): boolean =>
+const isSameLayer = (a: LayerId, b: LayerId): boolean =>
   a.name === b.name && a.ns === b.ns && a.lane === b.lane;
 
-function toLayerView(layer: PrintedLayer, rollout: ConfigRollout): PrintView {
+function toLayerView(layer: LayerId, rollout: ConfigRollout): PrintView {
   const own = rollout.layers.find((changed) => isSameLayer(changed, layer));
   const made = rollout.state === 'promoted' ? own : undefined;
 

@@ -9,16 +9,18 @@ import {
   configKey,
   DEFAULT_NAMESPACE,
   KvError,
+  type LayerId,
   parseServiceRole,
   splitServiceName,
+  toLaneNamespace,
 } from '@muster/contract';
 import type { Permission } from '@muster/kv';
 import { configs } from '@muster/sdk/admin';
-import { servicesPrefix, toLaneNamespace } from '@muster/services';
+import { servicesPrefix } from '@muster/services';
 import type { EtcdClient } from '../../client/connect.ts';
 import { prefixRange } from '../../client/key-range.ts';
 import type { RegistryClient } from '../../client/registry.ts';
-import { describeReader, type PrintedLayer, toScopeFlags } from '../../print/config-words.ts';
+import { describeReader, toScopeFlags } from '../../print/config-words.ts';
 import { errorText } from '../../process/failure.ts';
 import { readState } from '../access/apply.ts';
 import { listConfigs } from '../config/layer.ts';
@@ -112,7 +114,7 @@ async function describeReaders(registry: RegistryClient, summary: ConfigSummary)
 }
 
 /** Returns the topmost layer that a reader gets. */
-function findTopLayer({ name, layers }: ConfigSummary, reader: ConfigReader | undefined): PrintedLayer {
+function findTopLayer({ name, layers }: ConfigSummary, reader: ConfigReader | undefined): LayerId {
   const own = layers.filter(({ ns }) => ns === reader?.ns);
   const top = own.find(({ lane }) => lane === reader?.lane) ?? own.find(({ lane }) => lane === undefined);
   return top ?? { name, ns: DEFAULT_NAMESPACE };
@@ -158,7 +160,7 @@ function listUnreadable(
   if (isRecent) return [];
 
   const own = splitServiceName(service);
-  const isNeeded = ({ ns, lane }: PrintedLayer) => {
+  const isNeeded = ({ ns, lane }: LayerId) => {
     const namespace = toLaneNamespace(ns, lane);
     return namespace !== DEFAULT_NAMESPACE && ns === own.ns && types.has(servicesPrefix(namespace, own.name));
   };

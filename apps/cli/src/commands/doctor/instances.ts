@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { connect, isIP } from 'node:net';
 import { Prng, utf8TextOrUndefined, withBrackets } from '@muster/base';
-import { hostAndPort, isLocal, KvError } from '@muster/contract';
+import { hostAndPort, isLocal, KvError, parseLaneNamespace } from '@muster/contract';
 import { decodeInstance, instanceOfKey, isServing, Origins } from '@muster/services';
 import { SCAN_LIMITS, scan } from '@muster/store-access';
 import { prefixRange } from '../../client/key-range.ts';
@@ -89,9 +89,11 @@ async function readTargets(survey: Survey): Promise<{ targets: Target[]; notes: 
         false,
       );
       for (const kv of kvs) {
-        const { namespace = '~' } = instanceOfKey(utf8TextOrUndefined(kv.key) ?? '') ?? {};
+        const { namespace } = instanceOfKey(utf8TextOrUndefined(kv.key) ?? '') ?? {};
         // Instances in lanes run on developers' own machines.
-        const instance = namespace.startsWith('~') ? undefined : decodeInstance(kv, namespace);
+        if (namespace === undefined || parseLaneNamespace(namespace).lane !== undefined) continue;
+
+        const instance = decodeInstance(kv, namespace);
         // Callers use the URL if there is one.
         const at =
           instance && ((instance.url && hostAndPort({ url: instance.url })) || hostAndPort(instance));

@@ -1,8 +1,8 @@
 /** Finds the layers of which running readers have a newer version than the store, as after a restore. */
-import { type ConfigReader, type ConfigSummary, DEFAULT_NAMESPACE } from '@muster/contract';
+import { type ConfigReader, type ConfigSummary, DEFAULT_NAMESPACE, type LayerId } from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
 import type { RegistryClient } from '../../client/registry.ts';
-import { describeReader, type PrintedLayer, toScopeFlags } from '../../print/config-words.ts';
+import { describeReader, toScopeFlags } from '../../print/config-words.ts';
 import type { Remark } from './survey.ts';
 
 /** The report begins with such a finding, because every new instance does harm until it is mended. */
@@ -11,7 +11,7 @@ type UrgentRemark = Remark & { readonly isUrgent?: true };
 /** The readers that are ahead, among all readers of one configuration. */
 type Sighting = { readonly summary: ConfigSummary; readonly readers: readonly ConfigReader[] };
 
-const nameWithFlags = (layer: PrintedLayer): string => layer.name + toScopeFlags(layer);
+const nameWithFlags = (layer: LayerId): string => layer.name + toScopeFlags(layer);
 
 export async function checkNewerValues(
   registry: RegistryClient,
@@ -42,14 +42,14 @@ function listNewerLayers(
   reader: ConfigReader,
   seenIn: ConfigSummary,
   byName: ReadonlyMap<string, ConfigSummary>,
-): PrintedLayer[] {
-  const isSame = (a: PrintedLayer, b: PrintedLayer): boolean => nameWithFlags(a) === nameWithFlags(b);
-  const findStored = (layer: PrintedLayer) =>
+): LayerId[] {
+  const isSame = (a: LayerId, b: LayerId): boolean => nameWithFlags(a) === nameWithFlags(b);
+  const findStored = (layer: LayerId) =>
     byName.get(layer.name)?.layers.find((stored) => isSame(stored, layer));
   const newer = reader.layers.filter((layer) => layer.version > (findStored(layer)?.version ?? 0));
   if (newer.length > 0) return newer;
 
-  const isInReach = ({ ns, lane }: PrintedLayer): boolean =>
+  const isInReach = ({ ns, lane }: LayerId): boolean =>
     lane === undefined
       ? ns === DEFAULT_NAMESPACE || ns === reader.ns
       : ns === reader.ns && lane === reader.lane;
@@ -60,7 +60,7 @@ function listNewerLayers(
 
 /** `summary` is absent for a name that the store lacks, which may have been a secret. */
 function describe(
-  layer: PrintedLayer,
+  layer: LayerId,
   readers: readonly ConfigReader[],
   summary: ConfigSummary | undefined,
 ): UrgentRemark {

@@ -1,5 +1,5 @@
 /** Makes a write of a layer replace only what the person has seen: its promoted version, and the change that is under way. */
-import type { ConfigRollout } from '@muster/contract';
+import type { ConfigRollout, LayerId } from '@muster/contract';
 import { useState } from 'preact/hooks';
 import { label } from '../../api/raw-names.ts';
 import { Checkbox } from '../../ui/dialog.tsx';
@@ -8,18 +8,11 @@ import { Notice } from '../../ui/states.tsx';
 import { useSeen } from '../../values/editor.tsx';
 import { nameWriter } from '../../values/own-write.ts';
 import { Comparison } from './history.tsx';
-import {
-  findChangedLayer,
-  isOpen,
-  nameAuthor,
-  nameLayer,
-  type ShownLayer,
-  type SourceState,
-} from './layer.ts';
+import { findChangedLayer, isOpen, nameAuthor, nameLayer, type SourceState } from './layer.ts';
 
 /** All but `layer` follow the store while a dialog is open. */
 export type LiveLayer = {
-  readonly layer: ShownLayer;
+  readonly layer: LayerId;
   /** The promoted text. */
   readonly now: SourceState;
   /** The promoted version, which is 0 if there is none. It is absent if the person may not even list the layer. */
@@ -37,7 +30,7 @@ export function ChangeUnderWay({
   layer,
   change,
 }: {
-  readonly layer: ShownLayer;
+  readonly layer: LayerId;
   readonly change: ConfigRollout;
 }) {
   const { version = 0, before = 0 } = findChangedLayer(change, layer) ?? {};

@@ -1,6 +1,12 @@
 /** The dialogs that change a layer. Each stays open until the readers have checked the value, so that a refusal loses no text. */
 import { rawBytes } from '@muster/base';
-import { CONFIG_FORMATS, type ConfigFormat, type ConfigRollout, type ConfigSummary } from '@muster/contract';
+import {
+  CONFIG_FORMATS,
+  type ConfigFormat,
+  type ConfigRollout,
+  type ConfigSummary,
+  type LayerId,
+} from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
 import { useState } from 'preact/hooks';
 import { getErrorMessage } from '../../api/errors.ts';
@@ -15,15 +21,7 @@ import { Editor } from '../../values/editor.tsx';
 import { rememberOwnWrite } from '../../values/own-write.ts';
 import { ChangeUnderWay, type LiveLayer, useCondition, useReplacement } from './conditions.tsx';
 import { Comparison } from './history.tsx';
-import {
-  findChangedLayer,
-  getText,
-  isOpen,
-  isSameLayer,
-  loadSource,
-  nameLayer,
-  type ShownLayer,
-} from './layer.ts';
+import { findChangedLayer, getText, isOpen, isSameLayer, loadSource, nameLayer } from './layer.ts';
 
 const STORED_AUTHOR = 'muster-author';
 
@@ -86,7 +84,7 @@ function readTrial(skipsTrial: boolean, minCalls: string): { now?: true; minCall
 }
 
 /** A version with a trial becomes the layer's text long after its dialog has closed. */
-function rememberVersion(layer: ShownLayer, body: unknown): void {
+function rememberVersion(layer: LayerId, body: unknown): void {
   const [written] = (body as ConfigRollout).layers;
   if (written) rememberOwnWrite(nameLayer(layer), written.version);
 }

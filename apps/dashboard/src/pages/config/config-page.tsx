@@ -3,10 +3,11 @@ import {
   CONFIG_PREFIX,
   type ConfigOrigins,
   type ConfigSummary,
+  type LayerId,
   toConfigLayerKey,
+  toLaneNamespace,
 } from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
-import { toLaneNamespace } from '@muster/services';
 import { useState } from 'preact/hooks';
 import { may, maySome } from '../../api/permissions.ts';
 import { label, visible } from '../../api/raw-names.ts';
@@ -30,7 +31,6 @@ import {
   mayPublish,
   nameLayer,
   namePlace,
-  type ShownLayer,
   type SourceState,
 } from './layer.ts';
 import { NamespaceDiff } from './namespace-diff.tsx';
@@ -45,7 +45,7 @@ const SUMMARY_EVERY_MS = 1000;
 type OpenDialog = 'patch' | 'rollback' | 'delete' | 'layer' | number;
 
 /** Follows a layer. `live` is absent until all is known that a write needs for its condition. */
-function useLayer(layer: ShownLayer) {
+function useLayer(layer: LayerId) {
   const summary = usePolled((signal) => loadSummary(layer.name, signal), [], SUMMARY_EVERY_MS);
   const layers = summary.data?.layers ?? [];
   const own = layers.find((other) => isSameLayer(other, layer));
@@ -68,7 +68,7 @@ function useLayer(layer: ShownLayer) {
   return { summary, layers, deleted, own, isDeleted, canRollBack, latest, source, origins, live };
 }
 
-export function ConfigPage({ layer }: { readonly layer: ShownLayer }) {
+export function ConfigPage({ layer }: { readonly layer: LayerId }) {
   const { summary, layers, deleted, own, isDeleted, canRollBack, latest, source, origins, live } =
     useLayer(layer);
   const [dialog, open] = useState<OpenDialog>();
@@ -124,7 +124,7 @@ export function ConfigPage({ layer }: { readonly layer: ShownLayer }) {
   );
 }
 
-function findVersion(layer: ShownLayer, now: SourceState, listed: { readonly version: number } | undefined) {
+function findVersion(layer: LayerId, now: SourceState, listed: { readonly version: number } | undefined) {
   if (now !== 'hidden') return now === 'missing' ? 0 : now.version;
 
   const key = toConfigLayerKey(layer.name, toLaneNamespace(layer.ns, layer.lane));
@@ -139,7 +139,7 @@ function LayerDialog({ dialog, ...props }: WriteProps & { readonly dialog: OpenD
 }
 
 function LayerLinks({ layers, deleted }: Required<Pick<ConfigSummary, 'layers' | 'deleted'>>) {
-  const linkDeleted = (layer: ShownLayer) => <a href={configHref(layer)}>deleted</a>;
+  const linkDeleted = (layer: LayerId) => <a href={configHref(layer)}>deleted</a>;
   return (
     <Facts
       facts={[
@@ -159,7 +159,7 @@ function LayerLink({ layer }: { readonly layer: ConfigSummary['layers'][number] 
   );
 }
 
-type TextProps = { readonly layer: ShownLayer; readonly source: SourceState; readonly isDeleted: boolean };
+type TextProps = { readonly layer: LayerId; readonly source: SourceState; readonly isDeleted: boolean };
 
 function Text({ layer, source, isDeleted }: TextProps) {
   if (source === 'missing' && isDeleted)
@@ -191,7 +191,7 @@ function MergedValue({ origins: { layers, values, more } }: { readonly origins: 
       class: 'mono',
       cell: ({ value }) => (value === undefined ? 'hidden' : <Dotted text={label(value)} />),
     },
-    { title: 'From', cell: ({ layer }) => namePlace(layers[layer] as ShownLayer) },
+    { title: 'From', cell: ({ layer }) => namePlace(layers[layer] as LayerId) },
   ];
   return (
     <Card title="Merged value">

@@ -1,5 +1,5 @@
 /** Lists the versions of a layer, and shows how two of them differ. */
-import type { ConfigDifference, ConfigVersion } from '@muster/contract';
+import type { ConfigDifference, ConfigVersion, LayerId } from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
 import { label, visible } from '../../api/raw-names.ts';
 import { useLoaded, usePolled } from '../../api/resource.ts';
@@ -12,7 +12,7 @@ import { Loaded, Notice } from '../../ui/states.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
 import { Differences } from '../../values/value.tsx';
 import { OpenVersion, VersionList } from '../../values/versions.tsx';
-import { getText, ifMissing, isOpen, loadSource, nameAuthor, type ShownLayer } from './layer.ts';
+import { getText, ifMissing, isOpen, loadSource, nameAuthor } from './layer.ts';
 import { StateBadge } from './states.tsx';
 import { When } from './when.tsx';
 
@@ -24,7 +24,7 @@ const HIDDEN_COLUMNS: readonly Column<ConfigDifference>[] = [
   { title: 'Change', cell: ({ change }) => change },
 ];
 
-type Props = { readonly layer: ShownLayer; readonly onRestore: ((version: number) => void) | undefined };
+type Props = { readonly layer: LayerId; readonly onRestore: ((version: number) => void) | undefined };
 
 export function History(props: Props) {
   const load = (signal: AbortSignal) => json(configs.history(props.layer), signal).catch(ifMissing);
@@ -136,7 +136,7 @@ export function Comparison({
   from,
   to,
 }: {
-  readonly layer: ShownLayer;
+  readonly layer: LayerId;
   readonly from: number;
   readonly to: number;
 }) {

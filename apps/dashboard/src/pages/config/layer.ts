@@ -1,5 +1,6 @@
 /** Reads one layer of a configuration, and says what the user may do with it. */
 import { rawText } from '@muster/base';
+import type { LayerId } from '@muster/contract';
 import {
   type ConfigChangedLayer,
   type ConfigFormat,
@@ -8,22 +9,13 @@ import {
   DEFAULT_NAMESPACE,
   toConfigLayerKey,
   toConfigSecretKey,
+  toLaneNamespace,
 } from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
-import { toLaneNamespace } from '@muster/services';
 import { getErrorStatus } from '../../api/errors.ts';
 import { may } from '../../api/permissions.ts';
 import { label } from '../../api/raw-names.ts';
 import { call, json } from '../../api/session.ts';
-
-export type ShownLayer = {
-  /** The name of the configuration. */
-  readonly name: string;
-  /** The namespace whose values these are. */
-  readonly ns: string;
-  /** The lane within that namespace, if the layer is a lane's. */
-  readonly lane?: string | undefined;
-};
 
 /** The text of one version. */
 type VersionText = {
@@ -43,16 +35,13 @@ export type SourceState = VersionText | 'hidden' | 'missing';
 export const getText = (source: SourceState | undefined): string | undefined =>
   typeof source === 'object' ? source.text : undefined;
 
-export const isSameLayer = (a: ShownLayer, b: ShownLayer): boolean => a.ns === b.ns && a.lane === b.lane;
+export const isSameLayer = (a: LayerId, b: LayerId): boolean => a.ns === b.ns && a.lane === b.lane;
 
 export const isOpen = ({ state }: { readonly state: string }): boolean =>
   state === 'offered' || state === 'trial';
 
 /** Returns what a change does to this layer. */
-export const findChangedLayer = (
-  { layers }: ConfigRollout,
-  layer: ShownLayer,
-): ConfigChangedLayer | undefined =>
+export const findChangedLayer = ({ layers }: ConfigRollout, layer: LayerId): ConfigChangedLayer | undefined =>
   layers.find((other) => other.name === layer.name && isSameLayer(other, layer));
 
 /** Returns `bob`, or `bob for alice` if the login has acted for somebody. */
@@ -62,16 +51,15 @@ export function nameAuthor(author: { readonly by?: string | undefined; readonly 
 }
 
 /** Returns `prod`, or `prod, lane alice`. */
-export const namePlace = ({ ns, lane }: ShownLayer): string =>
-  lane === undefined ? ns : `${ns}, lane ${lane}`;
+export const namePlace = ({ ns, lane }: LayerId): string => (lane === undefined ? ns : `${ns}, lane ${lane}`);
 
 /** Returns `orders`, or `orders in prod`. */
-export function nameLayer(layer: ShownLayer): string {
+export function nameLayer(layer: LayerId): string {
   const isDefault = layer.ns === DEFAULT_NAMESPACE && layer.lane === undefined;
   return isDefault ? layer.name : `${layer.name} in ${namePlace(layer)}`;
 }
 
-export const mayPublish = ({ name, ns, lane }: ShownLayer): boolean =>
+export const mayPublish = ({ name, ns, lane }: LayerId): boolean =>
   may('write', { key: toConfigLayerKey(name, toLaneNamespace(ns, lane)) });
 
 /** Lists the layers that the user may read, in all namespaces and also the deleted ones. It resolves with `null` if there is none. */
@@ -81,7 +69,7 @@ export async function loadSummary(name: string, signal: AbortSignal): Promise<Co
 }
 
 /** Asking for a secret without the permission is an event that alerts people, and merely opening a page must not cause it. */
-async function isForbiddenSecret({ name, ns, lane }: ShownLayer, signal: AbortSignal): Promise<boolean> {
+async function isForbiddenSecret({ name, ns, lane }: LayerId, signal: AbortSignal): Promise<boolean> {
   if (may('read', { key: toConfigSecretKey(name, toLaneNamespace(ns, lane)) })) return false;
 
   const summary = await loadSummary(name, signal);
@@ -90,7 +78,7 @@ async function isForbiddenSecret({ name, ns, lane }: ShownLayer, signal: AbortSi
 
 /** Without `version`, it reads the current one. */
 export async function loadSource(
-  layer: ShownLayer,
+  layer: LayerId,
   signal: AbortSignal,
   version?: number,
 ): Promise<SourceState> {

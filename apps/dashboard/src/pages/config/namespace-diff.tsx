@@ -1,5 +1,5 @@
 /** Shows in which fields the readers of two namespaces get other values. */
-import { type ConfigDiff, type ConfigDifference, DEFAULT_NAMESPACE } from '@muster/contract';
+import { type ConfigDiff, type ConfigDifference, DEFAULT_NAMESPACE, type LayerId } from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
 import { label, visible } from '../../api/raw-names.ts';
 import { useLoaded } from '../../api/resource.ts';
@@ -9,17 +9,17 @@ import { Card } from '../../ui/layout.tsx';
 import { route, setQuery } from '../../ui/location.ts';
 import { Loaded } from '../../ui/states.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
-import { namePlace, type ShownLayer } from './layer.ts';
+import { namePlace } from './layer.ts';
 
 type Props = {
   /** The layer whose page this is. */
-  readonly layer: ShownLayer;
+  readonly layer: LayerId;
   /** All layers of its name, with their versions. */
-  readonly layers: readonly ShownLayer[];
+  readonly layers: readonly LayerId[];
 };
 
 /** The slash tells a namespace of digits from a version. */
-const toSide = ({ ns, lane = '' }: ShownLayer): string => `${ns}/${lane}`;
+const toSide = ({ ns, lane = '' }: LayerId): string => `${ns}/${lane}`;
 
 export function NamespaceDiff({ layer, layers }: Props) {
   const places = [{ name: layer.name, ns: DEFAULT_NAMESPACE }, ...layers, layer];

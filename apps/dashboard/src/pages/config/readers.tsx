@@ -1,4 +1,4 @@
-import type { ConfigReader } from '@muster/contract';
+import type { ConfigReader, LayerId } from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
 import { label, visible } from '../../api/raw-names.ts';
 import { usePolled } from '../../api/resource.ts';
@@ -8,7 +8,7 @@ import { count } from '../../ui/format.ts';
 import { Card } from '../../ui/layout.tsx';
 import { Loaded, Notice } from '../../ui/states.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
-import { ifMissing, namePlace, type ShownLayer } from './layer.ts';
+import { ifMissing, namePlace } from './layer.ts';
 import { Counts, StateBadge } from './states.tsx';
 
 const READERS_EVERY_MS = 1000;
@@ -47,7 +47,7 @@ export function UnknownServers({ servers = [] }: { readonly servers: readonly st
 }
 
 /** Lists the programs that follow the layer, each with its version and its answer. */
-export function Readers({ layer }: { readonly layer: ShownLayer }) {
+export function Readers({ layer }: { readonly layer: LayerId }) {
   const load = (signal: AbortSignal) => json(configs.readers(layer), signal).catch(ifMissing);
   return (
     <Loaded resource={usePolled(load, [], READERS_EVERY_MS)} what="the readers">

@@ -1,5 +1,5 @@
 /** Shows the latest change of a layer on its way to the readers. */
-import { type ConfigRollout, describeHiding, toRolloutExitStatus } from '@muster/contract';
+import { type ConfigRollout, describeHiding, type LayerId, toRolloutExitStatus } from '@muster/contract';
 import { configs } from '@muster/sdk/admin';
 import { useState } from 'preact/hooks';
 import { label, visible } from '../../api/raw-names.ts';
@@ -10,15 +10,7 @@ import { ReasonField } from '../../ui/dialog.tsx';
 import { count, duration, number } from '../../ui/format.ts';
 import { Card, Facts } from '../../ui/layout.tsx';
 import { Loaded, Notice } from '../../ui/states.tsx';
-import {
-  findChangedLayer,
-  ifMissing,
-  isOpen,
-  mayPublish,
-  nameAuthor,
-  nameLayer,
-  type ShownLayer,
-} from './layer.ts';
+import { findChangedLayer, ifMissing, isOpen, mayPublish, nameAuthor, nameLayer } from './layer.ts';
 import { ReaderTable, UnknownServers } from './readers.tsx';
 import { Counts, StateBadge } from './states.tsx';
 import { When } from './when.tsx';
@@ -35,18 +27,12 @@ type Ending = { readonly state: keyof typeof ENDINGS; readonly id: string };
 type Resource = ReturnType<typeof useLatestChange>;
 
 /** Its data is `null` if the layer has no recent change. */
-export function useLatestChange(layer: ShownLayer) {
+export function useLatestChange(layer: LayerId) {
   const load = (signal: AbortSignal) => json(configs.rollout(layer), signal).catch(ifMissing);
   return usePolled(load, [], ROLLOUT_EVERY_MS);
 }
 
-export function RolloutCard({
-  layer,
-  resource,
-}: {
-  readonly layer: ShownLayer;
-  readonly resource: Resource;
-}) {
+export function RolloutCard({ layer, resource }: { readonly layer: LayerId; readonly resource: Resource }) {
   const [ending, end] = useState<Ending>();
 
   const offer = (state: Ending['state'], id: string) => (
@@ -90,7 +76,7 @@ function EndDialog({
   state,
   id,
   onClose,
-}: Ending & { readonly layer: ShownLayer; readonly onClose: () => void }) {
+}: Ending & { readonly layer: LayerId; readonly onClose: () => void }) {
   const [reason, setReason] = useState('');
   const { verb, effect } = ENDINGS[state];
   return (
@@ -129,7 +115,7 @@ function Steps({ rollout: { state, step = 0, steps = [], every = 0 } }: { readon
 
 const listFields = (paths: readonly string[] = []) => paths.length > 0 && paths.map(label).join(', ');
 
-function Details({ layer, rollout }: { readonly layer: ShownLayer; readonly rollout: ConfigRollout }) {
+function Details({ layer, rollout }: { readonly layer: LayerId; readonly rollout: ConfigRollout }) {
   const { layers, by, note, reason, evidence, minCalls, services = [] } = rollout;
   const own = findChangedLayer(rollout, layer);
   const others = layers.length > 1 ? `, together with ${count(layers.length - 1, 'other layer')}` : '';

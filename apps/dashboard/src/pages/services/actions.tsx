@@ -1,7 +1,8 @@
 /** What an operator can do to an instance. */
 import type { Instance, InstancePatch } from '@muster/contract';
+import { toLaneNamespace } from '@muster/contract';
 import { deregisterInstance, overrideInstance } from '@muster/sdk/admin';
-import { isServing, servicesPrefix, toLaneNamespace } from '@muster/services';
+import { isServing, servicesPrefix } from '@muster/services';
 import { signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
 import type { GuardedRequest } from '../../api/guard.ts';

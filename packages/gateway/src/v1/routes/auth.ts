@@ -11,10 +11,10 @@ import {
   type ScopedToken,
   toClientUser,
   toConfigLayerKey,
+  toLaneNamespace,
   unless,
 } from '@muster/contract';
 import type { EtcdCallOptions } from '@muster/kv';
-import { toLaneNamespace } from '@muster/services';
 import { emptyReply, headerMap, type Reply } from '../../http/reply.ts';
 import { withoutCredentials } from '../../tokens/token-checker.ts';
 import { type Claims, readClaims, TOKEN_LIMITS } from '../../tokens/token-format.ts';

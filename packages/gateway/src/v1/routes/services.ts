@@ -13,16 +13,11 @@ import {
   type RegistrationResult,
   type ServiceList,
   socketAddress,
+  toLaneNamespace,
 } from '@muster/contract';
 import type { ResponseHeader } from '@muster/kv';
 import type { InstanceQuery, Registered } from '@muster/registry';
-import {
-  checkValues,
-  INSTANCE_FIELDS,
-  INSTANCE_FILTERS,
-  type InstanceId,
-  toLaneNamespace,
-} from '@muster/services';
+import { checkValues, INSTANCE_FIELDS, INSTANCE_FILTERS, type InstanceId } from '@muster/services';
 import { badRequest } from '../../http/problem-details.ts';
 import { emptyReply, headerMap, type Reply, type ReplyHeaders } from '../../http/reply.ts';
 import { getRevision, type V1Context } from '../context/context.ts';
