@@ -4,7 +4,7 @@ import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import { connect } from '@muster/sdk';
-import { SCENES, type SceneName } from './scenes.ts';
+import { SCENES, type SceneName, UNPROBED } from './scenes.ts';
 
 const { endpoints, index, count, loadProbes } = workerData;
 const waiting: (() => void)[] = [];
@@ -35,6 +35,8 @@ await once(server.listen(0, '127.0.0.1'), 'listening');
 parentPort?.postMessage((server.address() as AddressInfo).port);
 const [url] = await once(parentPort as MessagePort, 'message');
 const { services } = connect({ endpoints });
-for (const name of Object.keys(SCENES))
+for (const name of Object.keys(SCENES)) {
   await services.register({ name, server, url, loadProbes, shutdown: false });
+  await services.register({ name: name + UNPROBED, server, url, loadProbes: false, shutdown: false });
+}
 parentPort?.postMessage('registered');

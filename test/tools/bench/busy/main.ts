@@ -21,13 +21,13 @@ import { freePorts } from '../../../support/ports.ts';
 import { median } from '../median.ts';
 import { formatTable } from '../page.ts';
 import { throttle } from '../throttle.ts';
-import { SCENES, type SceneName } from './scenes.ts';
+import { SCENES, type SceneName, UNPROBED } from './scenes.ts';
 
 const text = (usual: string | number) => ({ type: 'string', default: String(usual) }) as const;
 const { values } = parseArgs({
   options: {
     earlier: { type: 'string' },
-    ways: text('muster,earlier,random,haproxy,all-knowing'),
+    ways: text('muster,unprobed,earlier,random,haproxy,all-knowing'),
     scenes: text(Object.keys(SCENES).join()),
     callers: text(60),
     instances: text(12),
@@ -74,12 +74,12 @@ async function read(answer: Promise<Response>): Promise<void> {
   if (!response.ok) throw new Error(`status ${response.status}`);
 }
 
-async function callByName(open: typeof connect): Promise<Send> {
+async function callByName(open: typeof connect, suffix = ''): Promise<Send> {
   const clients = Array.from({ length: callers }, () => open({ endpoints }));
   for (const scene of Object.keys(SCENES))
-    await Promise.all(clients.map((one) => read(one.fetch(`http://${scene}.muster/${scene}/1`))));
+    await Promise.all(clients.map((one) => read(one.fetch(`http://${scene}${suffix}.muster/${scene}/1`))));
   return (scene, path, init, draw) =>
-    read(choose(clients, draw).fetch(`http://${scene}.muster${path}`, init));
+    read(choose(clients, draw).fetch(`http://${scene}${suffix}.muster${path}`, init));
 }
 
 async function startHaproxy(): Promise<Send> {
@@ -113,6 +113,7 @@ function chooseKnowingAll(): Send {
 
 const WAYS: Record<string, readonly [label: string, open: () => Send | Promise<Send>]> = {
   muster: ['Muster', () => callByName(connect)],
+  unprobed: ['Muster without probes', () => callByName(connect, UNPROBED)],
   earlier: [
     'Muster, an earlier build',
     async () => callByName((await import(values.earlier as string)).connect),

@@ -21,3 +21,6 @@ export const SCENES = {
 } satisfies Record<string, Scene>;
 
 export type SceneName = keyof typeof SCENES;
+
+/** Each scene has a second service with this suffix, whose instances are the same but take no load probes. */
+export const UNPROBED = '-unprobed';
