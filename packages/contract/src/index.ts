@@ -140,7 +140,6 @@ export {
 } from './gen/names.ts';
 export { JsonText, parseExactJson, writeJson } from './json/exact-json.ts';
 export {
-  hasInexactNumber,
   JSON_PARTS_MAX,
   LONG_JSON_NAME,
   measureJson,

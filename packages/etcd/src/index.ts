@@ -1,8 +1,9 @@
 export { chargedRoute, FREE_BYTES } from './charged-route.ts';
 export type { TextParts } from './json/incremental-responses.ts';
-export { type JsonValue, parseFirst, parseFirstInSteps, parseMessage } from './json/requests.ts';
+export { parseFirst, parseFirstInSteps } from './json/parse.ts';
 export type { JsonLine } from './json/responses.ts';
 export { JsonScanner, TOO_DEEP } from './json/scanner.ts';
+export type { JsonValue } from './json/values.ts';
 export { chargeForEvents, countEventBytes } from './messages/event-batches.ts';
 export { chained } from './messages/event-chain.ts';
 export { callWhenDecoded, LONG_REQUEST_BYTES } from './messages/incremental-decoding.ts';

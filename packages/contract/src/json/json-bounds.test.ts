@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fc } from '../../../../test/support/fast-check.ts';
-import { passedBound } from './json-bounds.ts';
+import { measureJson, passedBound } from './json-bounds.ts';
 
 const passed = (text: string, depth: number, parts: number) =>
   passedBound(Buffer.from(text), { depth, parts });
@@ -48,4 +48,14 @@ test('a member name that is too long to be hashed passes a bound, and a value of
   for (const blanks of ['', ' \t\r\n'])
     assert.equal(passed(`[{"a":{${quoted(16_384)}${blanks}:1}}]`, 1e6, 1e6), 'name');
   assert.equal(passed(`{${quoted(16_383)}:${quoted(16_384)} ,"b":[${quoted(16_384)}]}`, 10, 10), undefined);
+});
+
+test('a number is inexact if it has 16 digits, a fraction or an exponent, but not inside a string', () => {
+  const isInexact = (text: string) =>
+    measureJson(Buffer.from(text), { depth: 10, parts: 10 }).hasInexactNumber;
+  for (const number of ['9007199254740993', '-1.0', '1e3', '1E3']) {
+    for (const text of [number, `{"a":[7,${number}]}`]) assert.equal(isInexact(text), true, text);
+    assert.equal(isInexact(`{"\\"${number}":"${number}"}`), false, number);
+  }
+  assert.equal(isInexact('[-999999999999999,999999999999999,1,true,false]'), false);
 });

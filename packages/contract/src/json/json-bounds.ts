@@ -25,6 +25,10 @@ const COLON = 0x3a;
 const SPACE = 0x20;
 const POINT = 0x2e;
 const LOWER_E = 0x65;
+/** A double holds every integer with this many digits. */
+const EXACT_DIGITS = 15;
+
+const isDigit = (byte: number): boolean => byte >= 0x30 && byte <= 0x39;
 
 type JsonMeasures = {
   /** The bound that the text exceeds, if any. That of a `name` is fixed. The counts are then incomplete. */
@@ -33,6 +37,8 @@ type JsonMeasures = {
   readonly parts: number;
   /** The members of all objects. */
   readonly members: number;
+  /** Whether a number has 16 digits or more, a fraction or an exponent, so that `JSON.parse` might alter it. */
+  readonly hasInexactNumber: boolean;
 };
 
 /** Returns the bound that the UTF-8 text exceeds, if any. The text need not be valid JSON. */
@@ -49,8 +55,14 @@ export function measureJson(bytes: Uint8Array, { depth, parts }: JsonBounds): Js
   let count = 0;
   let commas = 0;
   let members = 0;
+  let digits = 0;
+  let hasInexactNumber = false;
   for (let i = 0; i < bytes.length && !passed; i++) {
     const byte = bytes[i] as number;
+    if (digits > 0 && (byte === POINT || (byte | 0x20) === LOWER_E)) hasInexactNumber = true;
+    digits = isDigit(byte) ? digits + 1 : 0;
+    if (digits > EXACT_DIGITS) hasInexactNumber = true;
+
     if (byte === QUOTE) {
       const from = i + 1;
       i = endOfString(bytes, from);
@@ -69,31 +81,13 @@ export function measureJson(bytes: Uint8Array, { depth, parts }: JsonBounds): Js
       passed = 'parts';
     }
   }
-  return { passed, parts: count + commas, members };
+  return { passed, parts: count + commas, members, hasInexactNumber };
 }
 
 function startsWithColon(bytes: Uint8Array, from: number): boolean {
   let at = from;
   while ((bytes[at] as number) <= SPACE) at++;
   return bytes[at] === COLON;
-}
-
-const isDigit = (byte: number): boolean => byte >= 0x30 && byte <= 0x39;
-
-/**
- * Whether the UTF-8 text has a number with 16 digits or more, a fraction or an exponent. It skips strings, which are
- * nearly all of a large request.
- */
-export function hasInexactNumber(bytes: Uint8Array): boolean {
-  let digits = 0;
-  for (let i = 0; i < bytes.length; i++) {
-    const byte = bytes[i] as number;
-    if (byte === QUOTE) i = endOfString(bytes, i + 1);
-    else if (digits > 0 && (byte === POINT || (byte | 0x20) === LOWER_E)) return true;
-    digits = isDigit(byte) ? digits + 1 : 0;
-    if (digits >= 16) return true;
-  }
-  return false;
 }
 
 /** This much of a string is scanned byte by byte; beyond it, `indexOf` finds the next quote faster. */

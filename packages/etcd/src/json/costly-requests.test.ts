@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseFirst, putFromJson } from './requests.ts';
+import { parseFirst } from './parse.ts';
+import { putFromJson } from './requests.ts';
 
 test('very many values are refused, as a list of numbers and inside a quoted integer', () => {
   const numbers = Buffer.from(`{"x":[${'1.0,'.repeat(100_001)}1]}`);

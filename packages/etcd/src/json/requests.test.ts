@@ -7,14 +7,9 @@ import { scaleRuns } from '../../../../test/support/stress.ts';
 import { toGrpcStatus } from '../messages/status.ts';
 import { METHODS } from '../rpc/methods.ts';
 import { decodeBase64, encodeBase64 } from './base64.ts';
-import {
-  type JsonValue,
-  parseFirst as parseBody,
-  parseMessage,
-  rangeFromJson,
-  txnFromJson,
-  watchFromJson,
-} from './requests.ts';
+import { parseFirst as parseBody } from './parse.ts';
+import { rangeFromJson, txnFromJson, watchFromJson } from './requests.ts';
+import type { JsonValue } from './values.ts';
 
 const parseFirst = (body: string): JsonValue | undefined => parseBody(Buffer.from(body));
 const range = (body: string) => rangeFromJson(parseFirst(body));
@@ -275,8 +270,7 @@ test('no regular expression reads the values of a large body, and its numbers st
   assert.ok(tests.mock.calls.every(({ arguments: [text] }) => text.length < value.length));
 });
 
-test('a member name of more than 16,383 bytes is refused, in a body and in a stream', () => {
+test('a member name of more than 16,383 bytes is refused', () => {
   const body = `{"key":"YQ==","${'n'.repeat(16_384)}":1}`;
-  for (const decode of [range, (text: string) => parseMessage(Buffer.from(text))])
-    assert.match(textOf(body, decode), /member name of more than 16383 bytes/);
+  assert.match(textOf(body), /member name of more than 16383 bytes/);
 });

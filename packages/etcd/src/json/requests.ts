@@ -1,10 +1,10 @@
 /**
- * Reads JSON requests in three steps: bytes to a JSON value, that value to the fields of a message, and, for the
- * frequent calls, those fields to the API's request. The rules and error texts are those of etcd 3.4 and 3.5.
+ * Turns a JSON value into the fields of a message and, for the frequent calls, those fields into the API's request. The
+ * rules and error texts are those of etcd 3.4 and 3.5.
  */
 
-import { EMPTY_BYTES, orElse, runSteps, type Steps } from '@muster/base';
-import { hasInexactNumber, JSON_PARTS_MAX, KvError, LONG_JSON_NAME, passedBound } from '@muster/contract';
+import { EMPTY_BYTES, runSteps, type Steps } from '@muster/base';
+import { KvError } from '@muster/contract';
 import type {
   Compare,
   DeleteRangeRequest,
@@ -34,101 +34,9 @@ import { ITEM_STEP_BYTES, ItemCount } from '../messages/incremental-decoding.ts'
 import { invalidArgument } from '../messages/status.ts';
 import type { WatchStreamRequest } from '../protobuf/watch.ts';
 import { decodeBase64 } from './base64.ts';
-import { JsonScanner, MAX_JSON_DEPTH, TOO_DEEP } from './scanner.ts';
-import { buildValue, type JsonValue, RawNumber } from './values.ts';
-
-export type { JsonValue };
-
-// ---- From bytes to a JSON value ----
-
-/**
- * Matches numbers that `JSON.parse` would alter: 16 digits or more, a fraction or an exponent. A false match inside a
- * string only costs time.
- */
-const INEXACT = /[:[,\s]-?(?:\d{16}|\d+[.eE])|^-?\d/;
-/** From this size on, `INEXACT` would take longer to read the values in a body than `JSON.parse` does. */
-const LARGE_BYTES = 16 * 1024;
-
-const BOUNDS = { depth: MAX_JSON_DEPTH, parts: JSON_PARTS_MAX };
-/** `JSON.parse` takes well under a millisecond for this many parts, and for the 128 operations of a transaction. */
-const SPARSE = { depth: MAX_JSON_DEPTH, parts: 4096 };
-
-/** Throws INVALID_ARGUMENT for JSON that would take too long to parse. */
-function checkBounds(bytes: Uint8Array): void {
-  const passed = passedBound(bytes, BOUNDS);
-  if (passed === 'depth') throw invalidArgument(TOO_DEEP);
-  if (passed === 'name') throw invalidArgument(`the request has ${LONG_JSON_NAME}`);
-  if (passed === 'parts') {
-    throw invalidArgument(`the request has more than ${JSON_PARTS_MAX} values and member names`);
-  }
-}
-
-/**
- * Parses the first JSON value of a body and ignores the rest; returns `undefined` if there is none. Numbers are exact
- * integers or `RawNumber`s. Throws INVALID_ARGUMENT with Go's error text.
- */
-export function parseFirst(body: Buffer): JsonValue | undefined {
-  return parseAtOnce(body) ?? runSteps(parseScanned(body));
-}
-
-/** Like `parseFirst`, in steps if the body is dense or unusual. */
-export function* parseFirstInSteps(body: Buffer): Steps<JsonValue | undefined> {
-  return parseAtOnce(body) ?? (yield* parseScanned(body));
-}
-
-/** Returns `undefined` unless `JSON.parse` is quick and exact for this body. */
-function parseAtOnce(body: Buffer): JsonValue | undefined {
-  if (passedBound(body, SPARSE) !== undefined) return undefined;
-  const text = body.toString();
-  const isLargeObject = body.length >= LARGE_BYTES && text[0] === '{';
-  if (isLargeObject ? hasInexactNumber(body) : INEXACT.test(text)) return undefined;
-  // After an error, either text follows the first value, or the error needs Go's wording. The scanner handles both.
-  return orElse(() => JSON.parse(text) as JsonValue, undefined);
-}
-
-function* parseScanned(body: Buffer): Steps<JsonValue | undefined> {
-  checkBounds(body);
-  const scanner = new JsonScanner();
-  const found = yield* scanner.scanInSteps(body);
-  if (found.type === 'error') throw invalidArgument(found.text);
-  if (found.type === 'value') return yield* buildValue(body.toString('utf8', 0, found.end));
-  switch (scanner.finish()) {
-    case 'nothing':
-      return undefined;
-    case 'truncated':
-      throw invalidArgument('unexpected EOF');
-    case 'value':
-      return yield* buildValue(body.toString());
-  }
-}
-
-/** Parses one message of a stream, which the scanner has found to be a complete value. */
-export function parseMessage(bytes: Uint8Array): JsonValue {
-  checkBounds(bytes);
-  return parseExact(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString());
-}
-
-/** `text` is one whole value. */
-function parseExact(text: string): JsonValue {
-  return INEXACT.test(text) ? runSteps(buildValue(text)) : (JSON.parse(text) as JsonValue);
-}
-
-/** Parses like Go's `json.Unmarshal`, which allows only whitespace around the value. */
-function parseWhole(text: string): JsonValue {
-  const scanner = new JsonScanner();
-  const bytes = Buffer.from(text);
-  // The text was a string in the request, so the request's bounds did not cover what it holds.
-  checkBounds(bytes);
-  const found = scanner.scan(bytes, 0);
-  if (found.type === 'error') throw invalidArgument(found.text);
-  if (found.type === 'more') {
-    if (scanner.finish() === 'value') return parseExact(text);
-    throw invalidArgument(scanner.error || 'unexpected end of JSON input');
-  }
-  const rest = bytes.toString('utf8', found.end).trimStart();
-  if (rest !== '') throw invalidArgument(`invalid character '${rest[0]}' after top-level value`);
-  return parseExact(text);
-}
+import { parseWhole } from './parse.ts';
+import { TOO_DEEP } from './scanner.ts';
+import { type JsonValue, RawNumber } from './values.ts';
 
 /** Returns the name that Go's error messages use for a value's type. */
 function describeKind(value: JsonValue): string {

@@ -18,6 +18,7 @@ type ScanResult =
   | { readonly type: 'error'; readonly text: string };
 
 const MORE: ScanResult = { type: 'more' };
+const fail = (text: string): ScanResult => ({ type: 'error', text });
 
 const QUOTE = 0x22;
 const SPACE = 0x20;
@@ -160,7 +161,6 @@ export class JsonScanner {
   /** For each open array or object, the state that follows it. */
   readonly #parents: number[] = [];
   #state = OUTSIDE;
-  error = '';
 
   constructor(depthMax = MAX_JSON_DEPTH) {
     this.#depthMax = depthMax;
@@ -186,9 +186,8 @@ export class JsonScanner {
         current = parents.pop() as number;
         if (parents.length === 0) return this.#ended(i + 1);
       } else if (next === END) return this.#ended(i);
-      else if (next === FAIL)
-        return this.#failed(`invalid character ${quoteCharacter(c)} ${CONTEXTS[current]}`);
-      else if (parents.push(AFTER[current] as number) > this.#depthMax) return this.#failed(TOO_DEEP);
+      else if (next === FAIL) return fail(`invalid character ${quoteCharacter(c)} ${CONTEXTS[current]}`);
+      else if (parents.push(AFTER[current] as number) > this.#depthMax) return fail(TOO_DEEP);
       else current = next === OPEN_OBJECT ? IN_OBJECT : IN_ARRAY;
     }
     this.#state = current;
@@ -216,11 +215,6 @@ export class JsonScanner {
   #ended(end: number): ScanResult {
     this.#state = OUTSIDE;
     return { type: 'value', end };
-  }
-
-  #failed(text: string): ScanResult {
-    this.error = text;
-    return { type: 'error', text };
   }
 }
 

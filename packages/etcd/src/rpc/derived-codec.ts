@@ -6,7 +6,8 @@ import type { ResponseHeader } from '@muster/kv';
 import type { ResponseHeader as HeaderMessage } from '../gen/rpc_pb.js';
 import { encodeBase64 } from '../json/base64.ts';
 import { longListJson, type TextParts } from '../json/incremental-responses.ts';
-import { decodeMessage, type JsonValue } from '../json/requests.ts';
+import { decodeMessage } from '../json/requests.ts';
+import type { JsonValue } from '../json/values.ts';
 import { openWithHeader } from '../json/responses.ts';
 import { numberOfName } from '../messages/enums.ts';
 import {

@@ -3,7 +3,6 @@
 import type { Steps } from '@muster/base';
 import { grpcCodeOfRecipe, type KvError } from '@muster/contract';
 import type { ResponseHeader, WatchBatch } from '@muster/kv';
-import type { JsonValue } from '../json/requests.ts';
 import {
   type JsonLine,
   longWatchLine,
@@ -11,6 +10,7 @@ import {
   watchBatchLine,
   watchFragmentLines,
 } from '../json/responses.ts';
+import type { JsonValue } from '../json/values.ts';
 import { GrpcStatus, toGrpcStatus } from '../messages/status.ts';
 import { encodeFramed } from '../protobuf/codec.ts';
 import { batchFrame, fragmentFrames, longWatchFrame, type WatchMessage } from '../protobuf/watch.ts';

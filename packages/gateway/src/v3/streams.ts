@@ -13,7 +13,7 @@ import {
   type JsonValue,
   type Method,
   messageTooLarge,
-  parseMessage,
+  parseFirst,
   type StreamRoute,
   type StreamSession,
   toGrpcStatus,
@@ -223,7 +223,8 @@ export class JsonStream implements CallStream<JsonLine> {
       if (!this.retain(0)) return;
     }
     try {
-      this.#session.message(parseMessage(message));
+      const bytes = Buffer.from(message.buffer, message.byteOffset, message.length);
+      this.#session.message(parseFirst(bytes) as JsonValue);
       this.#messages++;
       this.#deps.observer.grpcReceived(this.#method, 0);
       if (this.#session.single) {

@@ -9,7 +9,6 @@ import {
   withBrackets,
 } from '@muster/base';
 import {
-  hasInexactNumber,
   type Instance,
   type InstanceHealth,
   type InstanceOverride,
@@ -17,6 +16,7 @@ import {
   idToHex,
   isOriginName,
   KvError,
+  measureJson,
   parseExactJson,
   passedBound,
   writeJson,
@@ -114,7 +114,7 @@ export function withMembers(
   members: { readonly [Name in keyof StoredInstance]?: StoredInstance[Name] | undefined },
   changedBy?: Author,
 ): Uint8Array {
-  const parse = hasInexactNumber(value) ? parseExactJson : JSON.parse;
+  const parse = measureJson(value, DOCUMENT_BOUNDS).hasInexactNumber ? parseExactJson : JSON.parse;
   const own = parse(utf8TextOrUndefined(value) as string) as object;
   const changed = utf8(writeJson({ ...own, ...members, changedBy }));
   if (!passedBound(changed, DOCUMENT_BOUNDS)) return changed;
