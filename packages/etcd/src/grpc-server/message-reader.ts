@@ -2,8 +2,8 @@ import type { BudgetShare, ClientId } from '@muster/admission';
 import { concatBytes, EMPTY_BYTES } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import { GrpcStatus, messageTooLarge, toGrpcStatus } from '../messages/status.ts';
+import { FRAME_BYTES } from '../protobuf/codec.ts';
 import { ProtoError } from '../protobuf/reader.ts';
-import { FRAME_BYTES } from '../protobuf/writer.ts';
 import type { Gunzipper } from './gunzipper.ts';
 
 const COMPRESSED = 1;

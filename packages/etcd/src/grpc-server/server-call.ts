@@ -4,7 +4,7 @@ import { GrpcCode, isRefusal, KvError } from '@muster/contract';
 import { Http2Code, type RequestListener, type ServerStream } from '@muster/http2';
 import type { Caller, EtcdCallOptions } from '@muster/kv';
 import { evicted, GrpcStatus, toGrpcStatus } from '../messages/status.ts';
-import { FRAME_BYTES } from '../protobuf/writer.ts';
+import { FRAME_BYTES } from '../protobuf/codec.ts';
 import type { StreamMethod } from '../rpc/methods.ts';
 import type { GrpcObserver } from '../rpc/observer.ts';
 import type { GrpcConnection } from './connection.ts';

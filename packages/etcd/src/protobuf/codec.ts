@@ -1,6 +1,6 @@
 import type { Steps } from '@muster/base';
 import { ProtoReader } from './reader.ts';
-import { FRAME_BYTES, ProtoWriter } from './writer.ts';
+import { ProtoWriter } from './writer.ts';
 
 /** Converts between a protobuf message and the value that `EtcdApi` uses for it. */
 export type ProtoCodec<T> = {
@@ -16,23 +16,42 @@ export type ProtoCodec<T> = {
   inSteps?(value: T): Steps<Buffer[]> | undefined;
 };
 
+/** The length of gRPC's message prefix: one flag byte and a four-byte length. */
+export const FRAME_BYTES = 5;
+const EMPTY_PREFIX = new Uint8Array(FRAME_BYTES);
+
 const scratch = new ProtoWriter();
 
-/** Encodes a message without the gRPC prefix. */
-export function encode<T>(codec: ProtoCodec<T>, value: T): Buffer {
-  write(codec, value);
+/** Returns the bytes that `write` produces. It must not encode another message meanwhile, because the writer is shared. */
+export function encodeWith(write: (writer: ProtoWriter) => void): Buffer {
+  try {
+    write(scratch);
+  } catch (error) {
+    // Otherwise the partial output would leak into the next message.
+    scratch.take();
+    throw error;
+  }
   return scratch.take();
 }
 
-/** Returns the bytes that `write` produces. */
-export function encodeWith(write: (writer: ProtoWriter) => void): Buffer {
-  return encode({ write, read: () => undefined }, undefined);
+/** Works like `encodeWith`, and adds gRPC's prefix. */
+export function frameWith(write: (writer: ProtoWriter) => void): Buffer {
+  const frame = encodeWith((writer) => {
+    writer.raw(EMPTY_PREFIX);
+    write(writer);
+  });
+  frame.writeUInt32BE(frame.length - FRAME_BYTES, 1);
+  return frame;
 }
 
-/** Encodes a message with gRPC's five-byte prefix. */
+/** Encodes a message without the gRPC prefix. */
+export function encode<T>(codec: ProtoCodec<T>, value: T): Buffer {
+  return encodeWith((writer) => codec.write(writer, value));
+}
+
+/** Encodes a message with gRPC's prefix. */
 export function encodeFramed<T>(codec: ProtoCodec<T>, value: T): Buffer {
-  write(codec, value);
-  return scratch.takeFramed();
+  return frameWith((writer) => codec.write(writer, value));
 }
 
 /** Adds the gRPC prefix to a message that consists of several buffers. */
@@ -61,16 +80,6 @@ function* joined(parts: readonly Buffer[]): Steps<Buffer[]> {
     yield;
   }
   return all;
-}
-
-/** Clears the shared writer if the codec throws, so that partial output does not leak into the next message. */
-function write<T>(codec: ProtoCodec<T>, value: T): void {
-  try {
-    codec.write(scratch, value);
-  } catch (error) {
-    scratch.discard();
-    throw error;
-  }
 }
 
 /** Builds a codec from hand-written functions. The frequent messages use it for speed. */

@@ -9,26 +9,24 @@ const scratch = new ProtoWriter();
 /** Caches the ids: they hardly ever change, and encoding a bigint costs as much as the rest of a small response. */
 function idBytes(header: ResponseHeader): Buffer {
   if (lastIds?.clusterId === header.clusterId && lastIds.memberId === header.memberId) return lastIds.bytes;
-  scratch.id(2, header.memberId);
   scratch.id(1, header.clusterId);
+  scratch.id(2, header.memberId);
   lastIds = { clusterId: header.clusterId, memberId: header.memberId, bytes: scratch.take() };
   return lastIds.bytes;
 }
 
 /** Writes the header, which is field 1 of every response. */
 export function writeHeader(writer: ProtoWriter, header: ResponseHeader): void {
-  const mark = writer.size;
-  writer.integer(4, header.raftTerm);
-  writer.integer(3, header.revision ?? 0);
-  writer.raw(idBytes(header));
-  writer.message(1, mark);
+  writer.message(1, () => {
+    writer.raw(idBytes(header));
+    writer.integer(3, header.revision ?? 0);
+    writer.integer(4, header.raftTerm);
+  });
 }
 
 /** Writes the header of a response inside a transaction, which has only the revision. */
 export function writeRevisionHeader(writer: ProtoWriter, revision: number): void {
-  const mark = writer.size;
-  writer.integer(3, revision);
-  writer.message(1, mark);
+  writer.message(1, () => writer.integer(3, revision));
 }
 
 export const NO_HEADER: ResponseHeader = { clusterId: 0n, memberId: 0n, raftTerm: 0 };

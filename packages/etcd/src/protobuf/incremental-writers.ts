@@ -51,11 +51,7 @@ export function longLeases(
   result: WithHeader<{ readonly leases: readonly bigint[] }>,
 ): Steps<Buffer[]> | undefined {
   if (result.leases.length <= SHORT_ITEMS) return undefined;
-  const write = (writer: ProtoWriter, id: bigint) => {
-    const mark = writer.size;
-    writer.id(1, id);
-    writer.message(2, mark);
-  };
+  const write = (writer: ProtoWriter, id: bigint) => writer.message(2, () => writer.id(1, id));
   return behindHeader(
     result,
     listParts(result.leases, () => 0, write),
@@ -121,7 +117,7 @@ function* listParts<T>(
     const end = last ? to - 1 : to;
     parts.push(
       encodeWith((writer) => {
-        for (let i = end - 1; i >= from; i--) write(writer, items[i] as T);
+        for (let i = from; i < end; i++) write(writer, items[i] as T);
       }),
       ...(last ?? []),
     );

@@ -5,32 +5,32 @@ import { ProtoError, type ProtoReader } from './reader.ts';
 import type { ProtoWriter } from './writer.ts';
 
 export function writeKeyValue(writer: ProtoWriter, field: number, kv: KeyValue): void {
-  const mark = writer.size;
-  writer.id(6, kv.lease);
-  writer.bytes(5, kv.value);
-  writeBeforeValue(writer, kv);
-  writer.message(field, mark);
+  writer.message(field, () => {
+    writeBeforeValue(writer, kv);
+    writer.bytes(5, kv.value);
+    writer.id(6, kv.lease);
+  });
 }
 
 function writeBeforeValue(writer: ProtoWriter, kv: KeyValue): void {
-  writer.integer(4, kv.version);
-  writer.integer(3, kv.modRevision);
-  writer.integer(2, kv.createRevision);
   writer.bytes(1, kv.key);
+  writer.integer(2, kv.createRevision);
+  writer.integer(3, kv.modRevision);
+  writer.integer(4, kv.version);
 }
 
 /** Encodes a pair's fields in parts, one of which is the value itself. A copy would double a response's memory. */
 export function aroundValue(kv: KeyValue): Buffer[] {
   const { buffer, byteOffset, length } = kv.value;
   const before = encodeWith((writer) => {
-    writer.openMessage(5, length);
     writeBeforeValue(writer, kv);
+    writer.openMessage(5, length);
   });
   return [before, Buffer.from(buffer, byteOffset, length), encodeWith((writer) => writer.id(6, kv.lease))];
 }
 
 export function writeKeyValues(writer: ProtoWriter, field: number, kvs: readonly KeyValue[]): void {
-  for (let i = kvs.length - 1; i >= 0; i--) writeKeyValue(writer, field, kvs[i] as KeyValue);
+  for (const kv of kvs) writeKeyValue(writer, field, kv);
 }
 
 export function readKeyValue(reader: ProtoReader): KeyValue {
@@ -56,11 +56,11 @@ export function readKeyValue(reader: ProtoReader): KeyValue {
 }
 
 export function writeEvent(writer: ProtoWriter, field: number, event: Event): void {
-  const mark = writer.size;
-  if (event.prevKv !== undefined) writeKeyValue(writer, 3, event.prevKv);
-  writeKeyValue(writer, 2, event.kv);
-  writer.integer(1, event.type === 'delete' ? 1 : 0);
-  writer.message(field, mark);
+  writer.message(field, () => {
+    writer.integer(1, event.type === 'delete' ? 1 : 0);
+    writeKeyValue(writer, 2, event.kv);
+    if (event.prevKv !== undefined) writeKeyValue(writer, 3, event.prevKv);
+  });
 }
 
 export function readEvent(reader: ProtoReader): Event {

@@ -10,19 +10,19 @@ import type { ProtoWriter } from './writer.ts';
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
 export function writeRange(writer: ProtoWriter, request: RangeRequest): void {
-  writer.integer(13, request.maxCreateRevision ?? 0);
-  writer.integer(12, request.minCreateRevision ?? 0);
-  writer.integer(11, request.maxModRevision ?? 0);
-  writer.integer(10, request.minModRevision ?? 0);
-  writer.flag(9, request.countOnly);
-  writer.flag(8, request.keysOnly);
-  writer.flag(7, request.serializable);
-  writer.integer(6, SORT_TARGETS.indexOf(request.sortTarget ?? 'key'));
-  writer.integer(5, SORT_ORDERS.indexOf(request.sortOrder ?? 'none'));
-  writer.integer(4, request.revision ?? 0);
-  writer.integer(3, request.limit ?? 0);
-  writer.bytes(2, request.rangeEnd);
   writer.bytes(1, request.key);
+  writer.bytes(2, request.rangeEnd);
+  writer.integer(3, request.limit ?? 0);
+  writer.integer(4, request.revision ?? 0);
+  writer.integer(5, SORT_ORDERS.indexOf(request.sortOrder ?? 'none'));
+  writer.integer(6, SORT_TARGETS.indexOf(request.sortTarget ?? 'key'));
+  writer.flag(7, request.serializable);
+  writer.flag(8, request.keysOnly);
+  writer.flag(9, request.countOnly);
+  writer.integer(10, request.minModRevision ?? 0);
+  writer.integer(11, request.maxModRevision ?? 0);
+  writer.integer(12, request.minCreateRevision ?? 0);
+  writer.integer(13, request.maxCreateRevision ?? 0);
 }
 
 /** Throws `INVALID_SORT_OPTION` for an unknown sort order or target. */
@@ -86,12 +86,12 @@ function setName<K extends 'sortOrder' | 'sortTarget'>(
 }
 
 export function writePut(writer: ProtoWriter, request: PutRequest): void {
-  writer.flag(6, request.ignoreLease);
-  writer.flag(5, request.ignoreValue);
-  writer.flag(4, request.prevKv);
-  writer.id(3, request.lease ?? 0n);
-  writer.bytes(2, request.value);
   writer.bytes(1, request.key);
+  writer.bytes(2, request.value);
+  writer.id(3, request.lease ?? 0n);
+  writer.flag(4, request.prevKv);
+  writer.flag(5, request.ignoreValue);
+  writer.flag(6, request.ignoreLease);
 }
 
 export function readPut(reader: ProtoReader, end: number): PutRequest {
@@ -110,9 +110,9 @@ export function readPut(reader: ProtoReader, end: number): PutRequest {
 }
 
 export function writeDeleteRange(writer: ProtoWriter, request: DeleteRangeRequest): void {
-  writer.flag(3, request.prevKv);
-  writer.bytes(2, request.rangeEnd);
   writer.bytes(1, request.key);
+  writer.bytes(2, request.rangeEnd);
+  writer.flag(3, request.prevKv);
 }
 
 export function readDeleteRange(reader: ProtoReader, end: number): DeleteRangeRequest {

@@ -15,9 +15,9 @@ import type { ProtoWriter } from './writer.ts';
 
 /** Writes all fields except the header. */
 export function writeRangeResult(writer: ProtoWriter, result: RangeResult): void {
-  writer.integer(4, result.count);
-  writer.flag(3, result.more);
   writeKeyValues(writer, 2, result.kvs);
+  writer.flag(3, result.more);
+  writer.integer(4, result.count);
 }
 
 export function readRangeResult(reader: ProtoReader, end: number): WithHeader<RangeResult> {
@@ -54,8 +54,8 @@ export function readPutResult(reader: ProtoReader, end: number): WithHeader<Etcd
 }
 
 export function writeDeleteRangeResult(writer: ProtoWriter, result: DeleteRangeResult): void {
-  writeKeyValues(writer, 3, result.prevKvs);
   writer.integer(2, result.deleted);
+  writeKeyValues(writer, 3, result.prevKvs);
 }
 
 export function readDeleteRangeResult(reader: ProtoReader, end: number): WithHeader<DeleteRangeResult> {
@@ -78,8 +78,8 @@ export function responseCodec<T extends { readonly header: ResponseHeader }>(
   read: (reader: ProtoReader, end: number) => T,
 ) {
   return handCodec<T>((writer, result) => {
-    writeResult(writer, result);
     writeHeader(writer, result.header);
+    writeResult(writer, result);
   }, read);
 }
 
@@ -92,10 +92,10 @@ export type RangePart = Pick<WithHeader<RangeResult>, 'kvs'> & Partial<WithHeade
 
 export const rangePart = handCodec<RangePart>(
   (writer, { kvs, count = 0, more = false, revision = 0, header }) => {
-    const mark = writer.size;
-    writeRangeResult(writer, { kvs, count, more, revision });
-    if (header !== undefined) writeHeader(writer, header);
-    writer.message(1, mark);
+    writer.message(1, () => {
+      if (header !== undefined) writeHeader(writer, header);
+      writeRangeResult(writer, { kvs, count, more, revision });
+    });
   },
   (reader, end) => {
     let part: RangePart = { kvs: [] };

@@ -1,12 +1,7 @@
+import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
 import { EMPTY_BYTES, utf8Text } from '@muster/base';
-import { Wire } from './writer.ts';
+import { nearestSafe } from '../messages/field-layout.ts';
 
-const TWO_32 = 0x1_0000_0000;
-/** The largest value that the upper 32 bits of a safe integer can have. */
-const SAFE_HIGH = 0x1f_ffff;
-const FIELD_MAX = 0x1fff_ffff;
-const GROUP_START = 3;
-const GROUP_END = 4;
 /** A request is decoded in one step, and none needs many fields. Each operation of a transaction counts separately. */
 const REQUEST_FIELDS_MAX = 256;
 /** No message has this many fields. Unlike `Infinity`, V8 keeps the number as a small integer. */
@@ -17,17 +12,29 @@ export class ProtoError extends Error {
   override readonly name = 'ProtoError';
 }
 
-/** Reads the protobuf wire format. Every method throws `ProtoError` for truncated or malformed input. */
+/** Counts every tag, also those of the groups that the library skips. */
+class CountingReader extends BinaryReader {
+  fieldsLeft = UNLIMITED;
+
+  countField(): void {
+    if (--this.fieldsLeft < 0)
+      throw new RangeError(`a request has more than ${REQUEST_FIELDS_MAX} fields and list items`);
+  }
+
+  override tag(): [number, WireType] {
+    this.countField();
+    return super.tag();
+  }
+}
+
+/** Reads fields with the library's `BinaryReader`. Every method throws `ProtoError` for truncated or malformed input. */
 export class ProtoReader {
   readonly #bytes: Uint8Array;
-  #at = 0;
-  #fieldsLeft = UNLIMITED;
-  /** The two halves of the last varint, each as an unsigned 32-bit integer. */
-  #low = 0;
-  #high = 0;
+  readonly #wire: CountingReader;
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
+    this.#wire = new CountingReader(bytes);
   }
 
   get end(): number {
@@ -36,74 +43,53 @@ export class ProtoReader {
 
   /** The number of bytes read so far. */
   get offset(): number {
-    return this.#at;
+    return this.#wire.pos;
   }
 
   more(end: number): boolean {
-    return this.#at < end;
+    return this.offset < end;
   }
 
   /** From here on, permits as many fields and list items as one request may have. */
   limitFields(): void {
-    this.#fieldsLeft = REQUEST_FIELDS_MAX;
-  }
-
-  #countField(): void {
-    if (--this.#fieldsLeft < 0)
-      throw new ProtoError(`a request has more than ${REQUEST_FIELDS_MAX} fields and list items`);
+    this.#wire.fieldsLeft = REQUEST_FIELDS_MAX;
   }
 
   /** Reads a tag, which is the field number * 8 + the wire type. */
   tag(): number {
-    this.#countField();
-    const tag = this.#uint32();
-    const field = tag >>> 3;
-    if (field === 0 || field > FIELD_MAX) throw new ProtoError(`illegal tag ${field} (wire type ${tag & 7})`);
-    return tag;
+    const [field, type] = this.#read((wire) => wire.tag());
+    return field * 8 + type;
   }
 
   /** Reads an int64 as a number, clamped to the safe integers. */
   integer(): number {
-    this.#varint();
-    const low = this.#low;
-    const high = this.#high | 0;
-    if (high >= 0) return high > SAFE_HIGH ? Number.MAX_SAFE_INTEGER : high * TWO_32 + low;
-    return high < -SAFE_HIGH - 1
-      ? Number.MIN_SAFE_INTEGER
-      : Math.max(Number.MIN_SAFE_INTEGER, high * TWO_32 + low);
+    return nearestSafe(this.signed());
   }
 
   /** Reads an int64. */
   signed(): bigint {
-    return BigInt.asIntN(64, this.unsigned());
+    return this.#read((wire) => wire.int64()) as bigint;
   }
 
   /** Reads a uint64. */
   unsigned(): bigint {
-    this.#varint();
-    if (this.#high === 0) return BigInt(this.#low);
-    return (BigInt(this.#high) << 32n) | BigInt(this.#low);
+    return this.#read((wire) => wire.uint64()) as bigint;
   }
 
   enum(): number {
-    this.#varint();
-    return this.#low | 0;
+    return this.#read((wire) => wire.int32());
   }
 
   flag(): boolean {
-    this.#varint();
-    return this.#low !== 0 || this.#high !== 0;
+    return this.#read((wire) => wire.bool());
   }
 
   /** The result may be a view of the input. */
   bytes(): Uint8Array {
     const end = this.message();
-    if (end === this.#at) return EMPTY_BYTES;
-    // V8 keeps a tiny array on its heap, and a view of it would allocate a buffer.
-    const isTiny = this.#bytes.length <= 64;
-    const part = isTiny ? this.#bytes.slice(this.#at, end) : this.#bytes.subarray(this.#at, end);
-    this.#at = end;
-    return part;
+    const { offset } = this;
+    this.#wire.pos = end;
+    return end === offset ? EMPTY_BYTES : this.#bytes.subarray(offset, end);
   }
 
   text(): string {
@@ -112,21 +98,22 @@ export class ProtoReader {
 
   /** Enters an embedded message and returns the offset of its end. */
   message(): number {
-    const length = this.#uint32();
-    const end = this.#at + length;
-    if (end > this.#bytes.length) throw new ProtoError('unexpected EOF');
+    // `uint32` would drop the upper bits of an absurd length.
+    const length = Number(this.unsigned());
+    const end = this.offset + length;
+    if (end > this.end) throw new ProtoError('unexpected EOF');
     return end;
   }
 
   /** Reads a repeated enum field, packed or not, whose tag was just read. */
   enums(tag: number, into: number[]): void {
-    if ((tag & 7) === Wire.VARINT) {
+    if ((tag & 7) === WireType.Varint) {
       into.push(this.enum());
       return;
     }
     const end = this.message();
-    while (this.#at < end) {
-      this.#countField();
+    while (this.more(end)) {
+      this.#read((wire) => wire.countField());
       into.push(this.enum());
     }
     this.leave(end);
@@ -134,7 +121,7 @@ export class ProtoReader {
 
   /** Checks that an embedded message ended at its declared length. */
   leave(end: number): void {
-    if (this.#at !== end) throw new ProtoError('unexpected EOF');
+    if (this.offset !== end) throw new ProtoError('unexpected EOF');
   }
 
   /**
@@ -142,75 +129,17 @@ export class ProtoReader {
    */
   unknown(tag: number, lastKnown: number): void {
     if (tag >>> 3 <= lastKnown) throw new ProtoError(`wrong wireType = ${tag & 7} for field ${tag >>> 3}`);
-    this.#skip(tag, 0);
+    this.#read((wire) => wire.skip(tag & 7));
   }
 
-  #skip(tag: number, depth: number): void {
-    switch (tag & 7) {
-      case Wire.VARINT:
-        return this.#varint();
-      case Wire.FIXED64:
-        return this.#advance(8);
-      case Wire.BYTES:
-        return this.#advance(this.#uint32());
-      case Wire.FIXED32:
-        return this.#advance(4);
-      case GROUP_START:
-        return this.#skipGroup(depth + 1);
-      default:
-        throw new ProtoError(`illegal wireType ${tag & 7}`);
+  #read<T>(read: (wire: CountingReader) => T): T {
+    try {
+      return read(this.#wire);
+    } catch (error) {
+      throw new ProtoError((error as Error).message);
     }
-  }
-
-  #skipGroup(depth: number): void {
-    if (depth > GROUP_DEPTH) throw new ProtoError('groups nested too deep');
-    for (;;) {
-      const tag = this.tag();
-      if ((tag & 7) === GROUP_END) return;
-      this.#skip(tag, depth);
-    }
-  }
-
-  #advance(length: number): void {
-    if (this.#at + length > this.#bytes.length) throw new ProtoError('unexpected EOF');
-    this.#at += length;
-  }
-
-  #uint32(): number {
-    const first = this.#bytes[this.#at] as number;
-    if (first < 128) {
-      this.#at++;
-      return first;
-    }
-    this.#varint();
-    if (this.#high !== 0) throw new ProtoError('integer overflow');
-    return this.#low;
-  }
-
-  #varint(): void {
-    let low = 0;
-    let high = 0;
-    for (let shift = 0; shift < 70; shift += 7) {
-      const byte = this.#bytes[this.#at];
-      if (byte === undefined) throw new ProtoError('unexpected EOF');
-      this.#at++;
-      const bits = byte & 127;
-      if (shift < 28) low |= bits << shift;
-      else if (shift === 28) {
-        low |= bits << 28;
-        high |= bits >>> 4;
-      } else if (shift < 64) high |= bits << (shift - 32);
-      if (byte < 128) {
-        this.#low = low >>> 0;
-        this.#high = high >>> 0;
-        return;
-      }
-    }
-    throw new ProtoError('integer overflow');
   }
 }
-
-const GROUP_DEPTH = 32;
 
 /** Reads a message whose only field is the id of a lease or a watch. */
 export function readId(reader: ProtoReader, end: number): bigint {

@@ -38,14 +38,12 @@ const DEPTH_MAX = 128;
 /** A gateway passes on up to 500 levels of JSON, and an etcd may have executed them. */
 const RESPONSE_DEPTH_MAX = 512;
 
-function writeCompare(writer: ProtoWriter, field: number, compare: Compare): void {
-  const mark = writer.size;
-  writer.bytes(64, compare.rangeEnd);
-  writeOperand(writer, compare.operand);
-  writer.bytes(3, compare.key);
-  writer.integer(2, numberOfName(COMPARE_TARGETS, compare.target));
+function writeCompare(writer: ProtoWriter, compare: Compare): void {
   writer.integer(1, numberOfName(COMPARE_RESULTS, compare.result));
-  writer.message(field, mark);
+  writer.integer(2, numberOfName(COMPARE_TARGETS, compare.target));
+  writer.bytes(3, compare.key);
+  writeOperand(writer, compare.operand);
+  writer.bytes(64, compare.rangeEnd);
 }
 
 function writeOperand(writer: ProtoWriter, operand: Compare['operand']): void {
@@ -108,29 +106,19 @@ function readOperand(reader: ProtoReader, tag: number): Compare['operand'] {
   return undefined;
 }
 
-function writeRequestOp(writer: ProtoWriter, field: number, op: RequestOp): void {
-  const mark = writer.size;
+function writeRequestOp(writer: ProtoWriter, op: RequestOp): void {
   switch (op.type) {
     case 'range':
-      writeRange(writer, op.range);
-      writer.message(1, mark);
-      break;
+      return writer.message(1, () => writeRange(writer, op.range));
     case 'put':
-      writePut(writer, op.put);
-      writer.message(2, mark);
-      break;
+      return writer.message(2, () => writePut(writer, op.put));
     case 'deleteRange':
-      writeDeleteRange(writer, op.deleteRange);
-      writer.message(3, mark);
-      break;
+      return writer.message(3, () => writeDeleteRange(writer, op.deleteRange));
     case 'txn':
-      writeTxn(writer, op.txn);
-      writer.message(4, mark);
-      break;
+      return writer.message(4, () => writeTxn(writer, op.txn));
     case 'none':
-      break;
+      return;
   }
-  writer.message(field, mark);
 }
 
 function* readRequestOp(reader: ProtoReader, depth: number, count: ItemCount): Steps<RequestOp> {
@@ -155,10 +143,9 @@ function* readRequestOp(reader: ProtoReader, depth: number, count: ItemCount): S
 }
 
 function writeTxn(writer: ProtoWriter, request: TxnRequest): void {
-  const { compare, success, failure } = request;
-  for (let i = failure.length - 1; i >= 0; i--) writeRequestOp(writer, 3, failure[i] as RequestOp);
-  for (let i = success.length - 1; i >= 0; i--) writeRequestOp(writer, 2, success[i] as RequestOp);
-  for (let i = compare.length - 1; i >= 0; i--) writeCompare(writer, 1, compare[i] as Compare);
+  for (const compare of request.compare) writer.message(1, () => writeCompare(writer, compare));
+  for (const op of request.success) writer.message(2, () => writeRequestOp(writer, op));
+  for (const op of request.failure) writer.message(3, () => writeRequestOp(writer, op));
 }
 
 function* readTxn(reader: ProtoReader, end: number, depth: number, count: ItemCount): Steps<TxnRequest> {
@@ -194,30 +181,21 @@ export const txnRequest: ProtoCodec<TxnRequest> = {
 
 /** Inside a transaction a header has only the revision, and a nested transaction's is empty. */
 function writeResponseOp(writer: ProtoWriter, op: ResponseOp): void {
-  const mark = writer.size;
+  const embed = (field: number, revision: number, writeResult: () => void): void =>
+    writer.message(field, () => {
+      writeRevisionHeader(writer, revision);
+      writeResult();
+    });
   switch (op.type) {
     case 'range':
-      writeRangeResult(writer, op.range);
-      writeRevisionHeader(writer, op.range.revision);
-      writer.message(1, mark);
-      break;
+      return embed(1, op.range.revision, () => writeRangeResult(writer, op.range));
     case 'put':
-      writePutResult(writer, op.put);
-      writeRevisionHeader(writer, op.put.revision);
-      writer.message(2, mark);
-      break;
+      return embed(2, op.put.revision, () => writePutResult(writer, op.put));
     case 'deleteRange':
-      writeDeleteRangeResult(writer, op.deleteRange);
-      writeRevisionHeader(writer, op.deleteRange.revision);
-      writer.message(3, mark);
-      break;
+      return embed(3, op.deleteRange.revision, () => writeDeleteRangeResult(writer, op.deleteRange));
     case 'txn':
-      writeTxnResult(writer, op.txn);
-      writeRevisionHeader(writer, 0);
-      writer.message(4, mark);
-      break;
+      return embed(4, 0, () => writeTxnResult(writer, op.txn));
   }
-  writer.message(3, mark);
 }
 
 export function readResponseOp(reader: ProtoReader, depth: number): ResponseOp {
@@ -248,9 +226,8 @@ export function bare<T extends object>(result: WithHeader<T>): T {
 }
 
 function writeTxnResult(writer: ProtoWriter, result: EtcdTxnResult): void {
-  const { responses } = result;
-  for (let i = responses.length - 1; i >= 0; i--) writeResponseOp(writer, responses[i] as ResponseOp);
   writer.flag(2, result.succeeded);
+  for (const op of result.responses) writer.message(3, () => writeResponseOp(writer, op));
 }
 
 export function checkDepth(depth: number): void {

@@ -3,11 +3,19 @@ import { EMPTY_BYTES, runSteps, type Steps } from '@muster/base';
 import type { Event, ResponseHeader, WatchBatch, WatchRequest } from '@muster/kv';
 import { decodeFilters, WATCH_FILTERS } from '../messages/enums.ts';
 import { partEncoder } from '../messages/event-batches.ts';
-import { encode, encodeFramed, encodeWith, handCodec, handRequestCodec } from './codec.ts';
+import {
+  encode,
+  encodeFramed,
+  encodeWith,
+  FRAME_BYTES,
+  frameWith,
+  handCodec,
+  handRequestCodec,
+} from './codec.ts';
 import { NO_HEADER, readHeader, writeHeader } from './header.ts';
 import { readEvent, writeEvent } from './key-value.ts';
 import { type ProtoReader, readId } from './reader.ts';
-import { FRAME_BYTES, ProtoWriter } from './writer.ts';
+import type { ProtoWriter } from './writer.ts';
 
 /** `watchId` 0n lets the server choose. `none` has nothing set and is ignored. */
 export type WatchStreamRequest =
@@ -24,19 +32,15 @@ export type WatchStreamRequest =
 type Create = WatchStreamRequest & { readonly type: 'create' };
 
 function writeCreate(writer: ProtoWriter, { watch, watchId, fragment }: Create): void {
-  writer.flag(8, fragment);
-  writer.id(7, watchId);
-  writer.flag(6, watch.prevKv);
-  const filters = watch.filters ?? [];
-  if (filters.length > 0)
-    writer.setBytes(
-      5,
-      Uint8Array.from(filters, (name) => WATCH_FILTERS.indexOf(name)),
-    );
-  writer.flag(4, watch.progressNotify);
-  writer.integer(3, watch.startRevision ?? 0);
-  writer.bytes(2, watch.rangeEnd);
+  const filters = Uint8Array.from(watch.filters ?? [], (name) => WATCH_FILTERS.indexOf(name));
   writer.bytes(1, watch.key);
+  writer.bytes(2, watch.rangeEnd);
+  writer.integer(3, watch.startRevision ?? 0);
+  writer.flag(4, watch.progressNotify);
+  writer.bytes(5, filters);
+  writer.flag(6, watch.prevKv);
+  writer.id(7, watchId);
+  writer.flag(8, fragment);
 }
 
 function readCreate(reader: ProtoReader, end: number): Create {
@@ -62,16 +66,13 @@ function readCreate(reader: ProtoReader, end: number): Create {
 }
 
 function writeRequest(writer: ProtoWriter, request: WatchStreamRequest): void {
-  const mark = writer.size;
   switch (request.type) {
     case 'create':
-      writeCreate(writer, request);
-      return writer.message(1, mark);
+      return writer.message(1, () => writeCreate(writer, request));
     case 'cancel':
-      writer.id(1, request.watchId);
-      return writer.message(2, mark);
+      return writer.message(2, () => writer.id(1, request.watchId));
     case 'progress':
-      return writer.message(3, mark);
+      return writer.message(3, () => {});
     case 'none':
       return;
   }
@@ -115,19 +116,19 @@ export type WatchMessage = {
 };
 
 function writeMessage(writer: ProtoWriter, message: WatchMessage): void {
-  writeEvents(writer, message.events ?? []);
-  writer.flag(7, message.fragment);
-  writer.text(6, message.cancelReason ?? '');
-  writer.integer(5, message.compactRevision ?? 0);
-  writer.flag(4, message.canceled);
-  writer.flag(3, message.created);
-  writer.id(2, message.watchId);
   writeHeader(writer, message.header);
+  writer.id(2, message.watchId);
+  writer.flag(3, message.created);
+  writer.flag(4, message.canceled);
+  writer.integer(5, message.compactRevision ?? 0);
+  writer.text(6, message.cancelReason ?? '');
+  writer.flag(7, message.fragment);
+  writeEvents(writer, message.events ?? []);
 }
 const EVENTS_FIELD = 11;
 
 function writeEvents(writer: ProtoWriter, events: readonly Event[]): void {
-  for (let i = events.length - 1; i >= 0; i--) writeEvent(writer, EVENTS_FIELD, events[i] as Event);
+  for (const event of events) writeEvent(writer, EVENTS_FIELD, event);
 }
 
 function readMessage(reader: ProtoReader, end: number): WatchMessage {
@@ -163,13 +164,14 @@ type Encoded = {
 };
 
 const encodedByBatch = new WeakMap<WatchBatch, Encoded>();
-const scratch = new ProtoWriter();
+
+const encodeEvents = (events: readonly Event[]): Buffer =>
+  encodeWith((writer) => writeEvents(writer, events));
 
 function getEncoded(batch: WatchBatch): Encoded {
   let encoded = encodedByBatch.get(batch);
   if (encoded === undefined) {
-    writeEvents(scratch, batch.events);
-    encoded = { events: scratch.take(), header: NO_HEADER, watchId: 0n, frame: undefined };
+    encoded = { events: encodeEvents(batch.events), header: NO_HEADER, watchId: 0n, frame: undefined };
     encodedByBatch.set(batch, encoded);
   }
   return encoded;
@@ -179,20 +181,18 @@ function getEncoded(batch: WatchBatch): Encoded {
 export function batchFrame(batch: WatchBatch, header: ResponseHeader, watchId: bigint): Buffer {
   const encoded = getEncoded(batch);
   if (encoded.frame === undefined || encoded.watchId !== watchId || !sameHeader(encoded.header, header)) {
-    scratch.raw(encoded.events);
-    scratch.id(2, watchId);
-    writeHeader(scratch, header);
-    encoded.frame = scratch.takeFramed();
+    encoded.frame = frameWith((writer) => {
+      writeHeader(writer, header);
+      writer.id(2, watchId);
+      writer.raw(encoded.events);
+    });
     encoded.header = header;
     encoded.watchId = watchId;
   }
   return encoded.frame;
 }
 
-const eventParts = partEncoder((events) => {
-  writeEvents(scratch, events);
-  return scratch.take();
-});
+const eventParts = partEncoder(encodeEvents);
 /** A frame that holds its first `parts` parts, which end at `bytes`. Every stream that waits for it helps to fill it. */
 type LongFrame = { readonly head: Buffer; readonly frame: Buffer; parts: number; bytes: number };
 

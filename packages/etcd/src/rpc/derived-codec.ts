@@ -1,5 +1,6 @@
 /** Derives both encodings of a message, in both directions, from its description in the proto files. */
 import { create, type DescMessage, fromBinary, toBinary } from '@bufbuild/protobuf';
+import { WireType } from '@bufbuild/protobuf/wire';
 import { EMPTY_BYTES, goString, type Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { ResponseHeader } from '@muster/kv';
@@ -7,8 +8,8 @@ import type { ResponseHeader as HeaderMessage } from '../gen/rpc_pb.js';
 import { encodeBase64 } from '../json/base64.ts';
 import { longListJson, type TextParts } from '../json/incremental-responses.ts';
 import { decodeMessage } from '../json/requests.ts';
-import type { JsonValue } from '../json/values.ts';
 import { openWithHeader } from '../json/responses.ts';
+import type { JsonValue } from '../json/values.ts';
 import { numberOfName } from '../messages/enums.ts';
 import {
   type FieldType,
@@ -21,7 +22,6 @@ import { SHORT_BYTES, SHORT_ITEMS, sum } from '../messages/sizes.ts';
 import { encode, type ProtoCodec } from '../protobuf/codec.ts';
 import { NO_HEADER, writeHeader } from '../protobuf/header.ts';
 import { ProtoError, ProtoReader } from '../protobuf/reader.ts';
-import { Wire } from '../protobuf/writer.ts';
 
 /** `fromJson` throws a `GrpcStatus` for JSON that is no such message, and a `KvError` for invalid content. */
 export type RequestCodec<T> = ProtoCodec<T> & {
@@ -56,8 +56,8 @@ export function derivedCodec<T, Derived = T>(
   const codec: RequestCodec<T> & ResponseCodec<T> = {
     write(writer, value) {
       const fields = fromApi(value);
-      if (layout.length > 0) writer.raw(toBinary(schema, create(schema, toMessage(layout, fields))));
       if (isResponse && fields.header !== undefined) writeHeader(writer, fields.header);
+      if (layout.length > 0) writer.raw(toBinary(schema, create(schema, toMessage(layout, fields))));
     },
     read(bytes) {
       if (!isResponse) checkFieldCount(schema, bytes);
@@ -123,7 +123,7 @@ function checkFieldCount(schema: DescMessage, bytes: Uint8Array): void {
   const skipMessage = ({ fields }: DescMessage, end: number): void => {
     while (reader.more(end)) {
       const tag = reader.tag();
-      const nested = fields.find(({ number }) => number * 8 + Wire.BYTES === tag)?.message;
+      const nested = fields.find(({ number }) => number * 8 + WireType.LengthDelimited === tag)?.message;
       if (nested === undefined) reader.unknown(tag, 0);
       else skipMessage(nested, reader.message());
     }
