@@ -1,6 +1,10 @@
 import { execFile } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { temporaryDirectory } from '../../support/at-exit.ts';
+import type { Request } from './registry/workload.ts';
 
 const run = promisify(execFile);
 
@@ -16,6 +20,8 @@ export type WrkOptions = {
   readonly url: string;
   readonly script: 'put' | 'range' | 'replay';
   readonly args: readonly (string | number)[];
+  /** Is added to every request, like `Name: value`. */
+  readonly header?: string | undefined;
   readonly connections: number;
   readonly seconds: number;
   readonly threads: number;
@@ -30,6 +36,14 @@ type Result = {
   readonly failed: number;
 };
 
+/** Writes a file of requests for the script `replay`, and returns its path. */
+export function writeReplay(requests: readonly Request[]): string {
+  const file = join(temporaryDirectory('bench'), 'requests');
+  const lines = requests.map(([method, path, body]) => `${method}\t${path}\t${JSON.stringify(body) ?? ''}\n`);
+  writeFileSync(file, lines.join(''));
+  return file;
+}
+
 /** Puts load on `url` with wrk. Any failed request makes the measurement void: it rejects. */
 export async function load(options: WrkOptions): Promise<Load> {
   const script = fileURLToPath(new URL(`lua/${options.script}.lua`, import.meta.url));
@@ -38,6 +52,7 @@ export async function load(options: WrkOptions): Promise<Load> {
     `-c${options.connections}`,
     `-d${options.seconds}s`,
     '--timeout=20s',
+    ...(options.header ? ['-H', options.header] : []),
     '-s',
     script,
     options.url,

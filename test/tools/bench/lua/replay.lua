@@ -6,10 +6,11 @@ require("common")
 local requests, sent = {}, 0
 
 function init(args)
+  wrk.headers["Content-Type"] = "application/json"
+  wrk.headers.Authorization = args[2] and "Bearer " .. args[2]
   for line in io.lines(args[1]) do
     local method, path, body = line:match("^(.-)\t(.-)\t(.*)$")
-    local headers = { ["Content-Type"] = "application/json", Authorization = args[2] and "Bearer " .. args[2] }
-    requests[#requests + 1] = wrk.format(method, path, headers, body ~= "" and body or nil)
+    requests[#requests + 1] = wrk.format(method, path, nil, body ~= "" and body or nil)
   end
 end
 

@@ -1,14 +1,11 @@
 /** The requests of a registry on one member. */
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Pool } from 'undici';
-import { temporaryDirectory } from '../../../support/at-exit.ts';
 import { median } from '../median.ts';
 import type { Figure, Row, Size } from '../scenarios.ts';
 import { type Cluster, type Node, post, residentBytes, restartSeconds } from '../servers.ts';
-import { load } from '../wrk.ts';
+import { load, writeReplay } from '../wrk.ts';
 import { base64, ETCD, MUSTER, PER_SERVICE, type Request, type Workload } from './workload.ts';
 
 const rate = (id: string, title: string, least: number): Row => ({
@@ -170,11 +167,7 @@ class Client {
 
   /** Returns the requests a second, which go round `count` different ones. */
   async rate(request: (i: number) => Request, count: number, ...token: string[]): Promise<number> {
-    const file = join(temporaryDirectory('bench'), 'requests');
-    const lines = Array.from({ length: count }, (_, i) => request(i)).map(
-      ([method, path, body]) => `${method}\t${path}\t${JSON.stringify(body) ?? ''}\n`,
-    );
-    writeFileSync(file, lines.join(''));
+    const file = writeReplay(Array.from({ length: count }, (_, i) => request(i)));
     const { connections, threads, registry } = this.#size;
     const options = { wrk: this.#wrk, url: this.node.url, connections, threads, args: [file, ...token] };
     if (registry.warmUpSeconds > 0)
