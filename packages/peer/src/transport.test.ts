@@ -420,7 +420,7 @@ describe('the peer transport', () => {
       assert.deepEqual(info, {
         clusterId: 7n,
         versionMin: 2,
-        versionMax: 2,
+        versionMax: 3,
         serverVersion: '0.1.0',
         members,
         removed: [2n],
