@@ -320,3 +320,7 @@ test('a cycle is found once, without what only leads into it or out of it', () =
 test('the folders of a package do not import each other in a cycle, not even for types', () => {
   assert.deepEqual(findCycles(fileEdges.map(([from, to]) => [dirname(from), dirname(to)])), []);
 });
+
+test('no files import each other in a cycle, not even for types', () => {
+  assert.deepEqual(findCycles(fileEdges), []);
+});

@@ -90,6 +90,14 @@ test('what a client sent or stored is read with parseUrl, and not checked with U
   );
 });
 
+test('one file knows how a namespace is joined with its lane', () => {
+  const spelling = /~\$\{[\w.]*lane\}|~\(\[\^\./;
+  assert.deepEqual(
+    product.filter(({ text }) => spelling.test(text)).map(({ path }) => path),
+    ['packages/contract/src/lane-scope.ts'],
+  );
+});
+
 test('a file URL becomes a path with fileURLToPath, because its pathname has %20 for a space', () => {
   const wrong = sources.filter(({ text }) => /import\.meta\.url,?\s*\)\.pathname/.test(text));
   assert.deepEqual(

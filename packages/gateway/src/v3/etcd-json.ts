@@ -1,11 +1,10 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { getScheduler, type MemoryBudget, type Scheduler } from '@muster/admission';
-import type { Clock, Steps } from '@muster/base';
-import { GrpcCode, httpStatusOfGrpc, type KvError } from '@muster/contract';
+import { getScheduler, type Scheduler } from '@muster/admission';
+import type { Steps } from '@muster/base';
+import { GrpcCode, httpStatusOfGrpc } from '@muster/contract';
 import {
   callWhenDecoded,
   createRoutes,
-  type GrpcObserver,
   invalidArgument,
   JSON_LINES,
   type JsonLine,
@@ -21,15 +20,15 @@ import {
   toGrpcStatus,
   type UnaryRoute,
 } from '@muster/etcd';
-import type { ConcurrencyApi, EtcdApi, EtcdCallOptions } from '@muster/kv';
+import type { EtcdCallOptions } from '@muster/kv';
 import { etcdToken } from '../http/credentials.ts';
 import { firstValue } from '../http/node-bindings.ts';
 import type { BodyOptions } from '../http/request-body.ts';
-import type { GatewayLimits } from '../limits/gateway-limits.ts';
 import { apart, httpChunks, lineFrames } from '../outbox/framing.ts';
 import { Outboxes } from '../outbox/outbox.ts';
 import { BlockedCalls } from './blocked-calls.ts';
 import { errorBody } from './error-bodies.ts';
+import type { EtcdJsonDeps } from './etcd-json-deps.ts';
 import { snapshotChunks } from './snapshot-chunks.ts';
 import { JsonStreams } from './streams.ts';
 
@@ -37,21 +36,6 @@ import { JsonStreams } from './streams.ts';
 export type JsonReply = { readonly status: number; readonly body: string | TextParts };
 
 type JsonRoute = RpcRoute<JsonValue, JsonLine>;
-
-export type EtcdJsonDeps = {
-  readonly api: EtcdApi;
-  readonly concurrency: ConcurrencyApi;
-  readonly clock: Clock;
-  readonly limits: GatewayLimits;
-  /** Accounts for the memory that is held for clients. */
-  readonly budget: MemoryBudget;
-  /** The `storageVersion` of a status response if the store reports none, such as `3.6.0`. */
-  readonly storageVersion: string;
-  /** JSON calls count in the gRPC metrics, as in etcd. */
-  readonly observer: Required<GrpcObserver>;
-  /** Receives failures of the server itself, as opposed to bad requests. */
-  readonly onFault: (error: KvError) => void;
-};
 
 export const ROUTE_PREFIXES = ['/v3/', '/v3beta/'] as const;
 

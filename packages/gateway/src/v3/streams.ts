@@ -21,7 +21,7 @@ import {
   transportClosing,
 } from '@muster/etcd';
 import type { EtcdCallOptions } from '@muster/kv';
-import type { EtcdJsonDeps } from './etcd-json.ts';
+import type { EtcdJsonDeps } from './etcd-json-deps.ts';
 
 /** Where a stream's responses go: an HTTP response or a WebSocket. An error that ends it becomes the last line. */
 export interface LineOutput extends Pick<CallStream<JsonLine>, 'send' | 'end'> {

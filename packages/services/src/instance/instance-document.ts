@@ -18,6 +18,7 @@ import {
   KvError,
   measureJson,
   parseExactJson,
+  parseLaneNamespace,
   passedBound,
   writeJson,
 } from '@muster/contract';
@@ -302,7 +303,7 @@ export function decodeInstance(
   decode = decodeStored,
 ): Instance | undefined {
   const name = parseInstanceKey(kv.key, ns);
-  const lane = name && /^~([^.]+)/.exec(ns)?.[1];
+  const lane = name && parseLaneNamespace(ns).lane;
   const shown = name && shownInstance(name, kv, decode);
   return shown && lane ? { ...shown, lane } : shown;
 }
