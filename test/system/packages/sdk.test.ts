@@ -3,11 +3,10 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { dirname, join } from 'node:path';
+import { join, matchesGlob } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { gzipSync } from 'node:zlib';
 import { checkPackage } from '../../../apps/dev/src/release/pack.ts';
 import { NAMES } from '../../../apps/dev/src/release/published.ts';
 import { assertPrints, exampleCertificates, examplesOf } from '../../support/examples.ts';
@@ -15,6 +14,7 @@ import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { projectWith } from '../../support/npm.ts';
 import { packed } from '../../support/packed.ts';
 import { stressTest } from '../../support/stress.ts';
+import { buildPage } from './page-modules.ts';
 
 const run = promisify(execFile);
 const root = fileURLToPath(new URL('../../..', import.meta.url));
@@ -151,6 +151,36 @@ console.log(await get(client, 'app/greeting'), (await discover(client, 'orders')
 for await (const change of watch(client, 'app/')) console.log(change);
 `;
 
+/** What it takes to follow keys and services over one socket. The other packages are mostly the servers', so their files are named. */
+const READING_MODULES = [
+  'base/src/{backoff,bytes,did-you-mean,waiting}.ts',
+  'contract/src/{client/listeners,parse-server-frame,resource-names,ws-frames}.ts',
+  'services/src/{instance/instance,instance/serving,routing/called-instances}.ts',
+  'sdk/src/{browser,core,modular,watch}/*',
+  'sdk/src/kv/{codec,entry}.ts',
+  'sdk/src/services/{list-to-call,service-view}.ts',
+  'sdk/src/transport/{connection,endpoints,socket-session,tokens,transport,websocket}.ts',
+];
+
+/** `connect()` also writes, logs in, registers and reads configurations. It has no locks, and takes no part in rollouts. */
+const WHOLE_MODULES = [
+  ...READING_MODULES,
+  'base/src/{clock,duration,hosts,or-else}.ts',
+  'contract/src/{addresses,config-keys,config-paths,gen/names,json/exact-json,json/json-codec,lane-scope,patterns}.ts',
+  'services/src/keys/service-keys.ts',
+  'sdk/src/{auth,client}.ts',
+  'sdk/src/{kv,leases,services,transport}/*',
+  'sdk/src/config/{check-value,config-feed,live-config,page-config}.ts',
+];
+
+const PAGES = {
+  reading: { script: READING, modules: READING_MODULES },
+  whole: {
+    script: `import { connect } from '${NAMES.sdk}';\nconsole.log(await connect().kv.get('app/greeting'));\n`,
+    modules: WHOLE_MODULES,
+  },
+};
+
 describe('the SDK as a package', () => {
   let tarball: string;
   let project: string;
@@ -239,31 +269,15 @@ describe('the SDK as a package', () => {
     });
   }
 
-  /** Compressed size of a page's script. */
-  const bundled = async (name: string, script: string): Promise<number> => {
-    const page = join(project, name);
-    mkdirSync(page);
-    writeFileSync(join(page, 'index.html'), '<!doctype html><script type="module" src="main.js"></script>');
-    writeFileSync(join(page, 'main.js'), script);
-    // The polyfill for browsers without preloading of modules is Vite's, not ours.
-    const config = 'export default { build: { modulePreload: { polyfill: false } } };';
-    writeFileSync(join(page, 'vite.config.js'), config);
-    const dashboard = createRequire(join(root, 'apps/dashboard/package.json'));
-    const vite = join(dirname(dashboard.resolve('vite/package.json')), 'bin/vite.js');
-    await run(process.execPath, [vite, 'build', page, '--logLevel', 'warn'], { cwd: page });
-    const assets = join(page, 'dist/assets');
-    const scripts = readdirSync(assets).map((file) => readFileSync(join(assets, file)));
-    return gzipSync(Buffer.concat(scripts)).length;
-  };
-
-  test('is small in a page that Vite builds', async (t) => {
-    const whole = await bundled(
-      'whole',
-      `import { connect } from '${NAMES.sdk}';\nconsole.log(await connect().kv.get('app/greeting'));\n`,
-    );
-    const reading = await bundled('reading', READING);
-    t.diagnostic(`connect(): ${whole} bytes; watch, discover and get: ${reading} bytes`);
-    assert.ok(whole <= 30_850, `connect() takes ${whole} bytes`);
-    assert.ok(reading <= 12_600, `watch, discover and get take ${reading} bytes`);
-  });
+  for (const [name, { script, modules: allowed }] of Object.entries(PAGES)) {
+    test(`Vite puts only code that the page uses into the page "${name}"`, async (t) => {
+      const { bytes, modules } = await buildPage(join(project, name), script);
+      t.diagnostic(`${bytes} bytes`);
+      assert.ok(modules.includes('sdk/src/watch/kv-watch.ts'), modules.join());
+      assert.deepEqual(
+        modules.filter((path) => !allowed.some((pattern) => matchesGlob(path, pattern))),
+        [],
+      );
+    });
+  }
 });
