@@ -19,35 +19,32 @@ async function measure(script: string, ...flags: string[]): Promise<number> {
 
 test('the young generation stops growing at 16 MiB, or at 32 if collections are frequent, unless the operator has chosen a size', async () => {
   // Objects that survive scavenges make V8 grow the young generation. How soon depends on the machine, so the load goes on until
-  // the size has passed the expected one, or has stayed there for long. The script sets the times, and with them the rate.
-  const createScript = (expected: number, msPerCollection: number, objectsAtFullSize = 4_000_000) => `
+  // the size has been the expected one for long. The script sets the times, and with them the rate.
+  const createScript = (expected: number, msPerCollection: number) => `
     let collections = 0;
     process.cpuUsage = () => ({ user: ++collections * 1e6, system: 0 });
     performance.now = () => collections * ${msPerCollection};
     limitMemory(SERVER_POLICY);
     const kept = [];
-    let largest = 0;
-    let sinceFull = 0;
-    for (let i = 0; largest <= ${expected} && sinceFull < ${objectsAtFullSize}; i++) {
+    const sizes = [];
+    let roundsAtFullSize = 0;
+    for (let i = 0; roundsAtFullSize < 400 && i < 200_000_000; i++) {
       kept[i % 400_000] = { i };
       if (i % 10_000 !== 0) continue;
       await new Promise(setImmediate);
       const young = getHeapSpaceStatistics().find((s) => s.space_name === 'new_space');
       // V8 commits the pages of a size as it needs them.
-      largest = Math.max(largest, 2 ** Math.ceil(Math.log2(Math.round(young.space_size / 2 ** 20))));
-      if (largest >= ${expected}) sinceFull += 10_000;
+      sizes.push(2 ** Math.ceil(Math.log2(Math.round(young.space_size / 2 ** 20))));
+      if (sizes.at(-1) >= ${expected}) roundsAtFullSize++;
     }
-    console.log(String(largest));
+    // The median leaves out the moments in which V8 marks the old generation, and lets the young one overflow.
+    console.log(String(sizes.slice(-200).sort((a, b) => a - b)[100]));
   `;
 
-  // V8 may otherwise begin to allocate these objects in the old generation, after which the young one never grows.
-  // And while it marks the old generation, it lets the young one overflow.
-  const steady = ['--no-allocation-site-pretenuring', '--no-incremental-marking'];
-
   const [calm, busy, chosen] = await Promise.all([
-    measure(createScript(16, 1000), ...steady),
-    measure(createScript(32, 1), ...steady),
-    measure(createScript(32, 1000, 200_000_000), ...steady, '--max-semi-space-size=64'),
+    measure(createScript(16, 1000)),
+    measure(createScript(32, 1)),
+    measure(createScript(64, 1000), '--max-semi-space-size=64'),
   ]);
   assert.deepEqual([calm, busy], [16, 32]);
   assert.ok(chosen > 32, `${chosen} MiB`);
