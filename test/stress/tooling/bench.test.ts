@@ -28,16 +28,18 @@ const hasPeers = goProgram('etcd-3.7.5') && findEnvoy() && condaProgram('consul'
 test('every stage runs on Muster and gives every figure', { skip: !wrk || !h2load }, async () => {
   const program = musterProgram();
   const only = STAGES.map((stage) => stage.name);
-  const size = { ...QUICK, deploy: { ...QUICK.deploy, earlier: join(import.meta.dirname, '../../..') } };
+  const size = {
+    ...QUICK,
+    deploy: { ...QUICK.deploy, earlier: join(import.meta.dirname, '../../..') },
+    // A smaller fleet may add less memory than the members free after their start.
+    fleet: { ...QUICK.fleet, clients: 600 },
+  };
   const options = { size, programs: [program], only, firstPort, wrk: wrk as string };
   const results = (await bench({ ...options, log: () => {} })).get(program);
   // A row with `own` has only etcd's figure.
   const ownRows = ROWS.filter((row) => !row.own);
   for (const row of ownRows) {
     const value = results?.get(row.id)?.value ?? Number.NaN;
-    // Members may free more memory after their start than so small a fleet adds.
-    if (row.id === 'fleet.memory' && Number.isFinite(value)) continue;
-
     // The system counts CPU time in hundredths of a second: so little load may not take one.
     // A recovery need not write anything.
     assert.ok(
