@@ -166,6 +166,7 @@ export const SUPERVISOR_BUGS = [
     '!haveSameTexts(values, this.started) }',
     '!haveSameTexts(values, this.working) }',
   ),
+  bug('good-start-is-forgotten', 'fallback', 'configs/history.ts', 'this.started = this.working;', ''),
   bug('folder-is-left', 'folders', INSTANCE, 'this.folder?.remove();', ''),
   bug(
     'check-outlives-its-supervisor',

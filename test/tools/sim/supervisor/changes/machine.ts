@@ -232,6 +232,10 @@ export class Machine {
   }
 }
 
+/** Tells whether the cache says that a program has started and served. */
+export const hasStarted = (cache: Machine['cache']): boolean =>
+  cache.values().some(({ lastStart }) => lastStart);
+
 /** Returns an object that has the methods of `target`, but for some. */
 function delegate<T extends object>(target: object, overrides: Partial<T>): T {
   const methods = Object.getOwnPropertyNames(Object.getPrototypeOf(target))

@@ -2,7 +2,8 @@
 import type { ConfigAnswer, ConfigValues, EntryValue } from '../../../../../packages/supervisor/src/index.ts';
 import type { SimulatedRegistry } from '../registry.ts';
 import type { World } from '../world.ts';
-import type { Machine } from './machine.ts';
+import { FallbackOracle } from './fallback-oracle.ts';
+import { hasStarted, type Machine } from './machine.ts';
 import type { ConfiguredProgram } from './program.ts';
 import { findFlaw, readContent } from './scenario.ts';
 import type { SimulatedStore, SimulatedSubscription } from './store.ts';
@@ -12,14 +13,13 @@ const SETTLED_MS = 7_000;
 
 export class ChangeOracle {
   readonly machines: Machine[] = [];
+  readonly fallback: FallbackOracle;
   disturbances = 0;
   readonly #world: World;
   readonly #registry: SimulatedRegistry;
   readonly #store: SimulatedStore;
   /** The first program that some values have broken, by those values, its code and the calm period. */
   readonly #firstBroken = new Map<string, ConfiguredProgram>();
-  /** The programs that have failed before any value had worked on their machine. */
-  readonly #failedWithoutFallback = new WeakSet<ConfiguredProgram>();
   /** The programs that have never had a usable value, and were given one on trial. Its rollback stops them, and they wait again. */
   readonly #triedFirstValue = new WeakSet<ConfiguredProgram>();
   /** Since when all replicas have served, with no mishap since. Whatever stops an instance then is a change. */
@@ -31,6 +31,7 @@ export class ChangeOracle {
     this.#world = world;
     this.#registry = registry;
     this.#store = store;
+    this.fallback = new FallbackOracle(world, SETTLED_MS);
   }
 
   get isCalm(): boolean {
@@ -53,6 +54,8 @@ export class ChangeOracle {
 
   /** Looks whether all is well. Call it about once a second. */
   survey(): void {
+    for (const machine of this.machines) this.fallback.survey(machine);
+
     const { nowMs } = this.#world;
     const isWhole = (machine: Machine) =>
       hasStarted(machine.cache) &&
@@ -73,6 +76,7 @@ export class ChangeOracle {
       `${launch.id} starts beside another copy`,
     );
     this.#checkOnce(machine, program);
+    this.fallback.watch(machine, program);
     this.checkDelivery(machine, program, launch.values);
     const followsStop = machine.programs.at(-1)?.signalledAtMs !== undefined;
     if (version.isExclusive && followsStop) this.#checkContainment(program);
@@ -92,7 +96,6 @@ export class ChangeOracle {
     };
     // A program that crashes after it has served is beyond any order of steps.
     void program.exited.then(() => {
-      if (program.failedAtMs !== undefined && !hasFallback(machine)) this.#failedWithoutFallback.add(program);
       if (findFlaw(program.values) === 'crashesLate') void this.disturb();
     });
   }
@@ -172,28 +175,6 @@ export class ChangeOracle {
       'outlives',
       `a reader of ${name} has not left`,
     );
-  }
-
-  /** Call it long after the last event. */
-  checkFallback(): void {
-    for (const machine of this.machines) {
-      if (machine.spec.kind === 'job' || machine.spec.stray || !hasFallback(machine)) continue;
-      const serving = listAlive(machine).filter(({ isServing }) => isServing);
-      this.#world.check(
-        serving.length === machine.spec.replicas - this.#countEndedForGood(machine),
-        'fallback',
-        `${machine.name} does not serve`,
-      );
-    }
-  }
-
-  /** Counts the replicas that never had good values, and that `restart: no` leaves stopped. */
-  #countEndedForGood({ spec, programs }: Machine): number {
-    if (spec.restart !== 'no') return 0;
-
-    const replicas = [...Map.groupBy(programs, ({ launch }) => launch.label).values()];
-    return replicas.filter((starts) => starts.every((program) => this.#failedWithoutFallback.has(program)))
-      .length;
   }
 
   /** Call it long after good values were written. */
@@ -280,14 +261,3 @@ export class ChangeOracle {
 }
 
 const listAlive = ({ programs }: Machine): ConfiguredProgram[] => programs.filter(({ isAlive }) => isAlive);
-
-export const hasStarted = (cache: Machine['cache']): boolean =>
-  cache.values().some(({ lastStart }) => lastStart);
-
-/** Tells whether a program of the machine has started with good values, and has served. */
-function hasFallback({ cache }: Machine): boolean {
-  return (
-    hasStarted(cache) &&
-    findFlaw([...cache.values()].map((saved) => saved.lastStart?.value ?? saved)) === 'none'
-  );
-}

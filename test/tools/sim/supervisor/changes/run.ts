@@ -1,8 +1,8 @@
 /** Runs one service with `configs` on several hosts, against simulated programs and a registry that rolls changes out. */
 import { SimulatedRegistry } from '../registry.ts';
 import { type Result, World } from '../world.ts';
-import { Machine, type Surroundings } from './machine.ts';
-import { ChangeOracle, hasStarted } from './oracle.ts';
+import { hasStarted, Machine, type Surroundings } from './machine.ts';
+import { ChangeOracle } from './oracle.ts';
 import { drawRunScenario, drawScenario, type Event, type Scenario, writeGoodValues } from './scenario.ts';
 import { SimulatedStore } from './store.ts';
 
@@ -75,7 +75,7 @@ class Run {
     }
     if (!registry.isUp) registry.setState('up');
     await this.#awaitQuiet();
-    oracle.checkFallback();
+    for (const machine of this.#machines) oracle.fallback.check(machine);
 
     world.log('> good values are written');
     store.write(
