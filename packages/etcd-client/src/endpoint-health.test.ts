@@ -6,6 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { ERRORS, type ErrorRow } from '@muster/contract';
 import { encode, METHODS, NO_HEADER } from '@muster/etcd';
 import { NodeClock } from '@muster/process';
+import { until } from '../../../test/support/until.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import { connectEtcd } from './remote-etcd.ts';
 
@@ -118,7 +119,15 @@ test('a cluster that is founded anew is followed, also behind fewer endpoints', 
 test('a half-dead endpoint gets no write until it answers again', async (t) => {
   const [good, failing, dead] = await Promise.all([member(t, 1n), member(t, 1n), member(t, undefined)]);
   const { put } = clientOf(t, [good, failing, dead]);
-  while (failing.puts === 0) await put();
+  const putUntil = async (isDone: () => boolean) => {
+    const failures: unknown[] = [];
+    await until(async () => {
+      await put().catch((error) => failures.push(error));
+      return isDone();
+    });
+    assert.deepEqual(failures, []);
+  };
+  await putUntil(() => failing.puts > 0);
   failing.clusterId = undefined;
   await assert.rejects(async () => {
     for (;;) await put();
@@ -128,10 +137,10 @@ test('a half-dead endpoint gets no write until it answers again', async (t) => {
   failing.calls.once(METHODS.range.path, () => {
     isChecked = true;
   });
-  while (!isChecked) await put();
+  await putUntil(() => isChecked);
   assert.deepEqual([failing.puts, dead.puts], [puts, 0]);
   failing.clusterId = 1n;
-  while (failing.puts === puts) await put();
+  await putUntil(() => failing.puts > puts);
 });
 
 test('a joining member that has no epoch yet does not shut out the member beside it', async (t) => {

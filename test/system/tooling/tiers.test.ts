@@ -56,7 +56,7 @@ test('a missing program is a warning that names the remedy, and a failure in CI'
   }
 });
 
-test('a file that ends the process of its package fails the run, even with status 0', () => {
+test('a file that ends the process of its group fails the run, even with status 0', () => {
   const file = join(temporaryDirectory('group'), 'exits.mjs');
   writeFileSync(file, 'process.exit(0);');
   const suites = new URL('../../tools/runner/suites.ts', import.meta.url);

@@ -1,35 +1,44 @@
 /**
- * The unit tests of a package share one process, as in Go. With a process for each file, loading and warming up the same
- * code takes a third of the time. The checks in `test/smoke/tidy` share a process too.
+ * The tests of `npm test` run in a few processes. Each further process would load and compile the same code again, so the
+ * folders whose tests run the same code share one.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, join, matchesGlob } from 'node:path';
 
 const ENTRIES = 'node_modules/.cache/muster-test-groups';
 
-/** Returns the programs that run these test files, the largest groups first. Paths are relative to the working folder. */
-export function groupByPackage(files: readonly string[]): string[] {
+/** The folders of each process. The longest processes start first. */
+const GROUPS: Readonly<Record<string, readonly string[]>> = {
+  server: ['packages/{disk,etcd,etcd-client,http-server,http2,peer,process}', 'apps/server'],
+  store: ['packages/{admission,base,contract,kv,member,raft}', 'test/suites', 'test/tools/sim/*.ts'],
+  gateway: ['packages/{adapters,daemon,gateway}', 'apps/gateway'],
+  clients: ['packages/{calls,grpc-resolver,probes,proxy,sdk}', 'test/smoke/{cluster.test.ts,releases}'],
+  registry: ['packages/{configs,files,registry,services,store-access,verdicts}', 'test/tools/sim/configs'],
+};
+/** The process of all other files: those of the commands, the console, the supervisor and the tools. */
+const REST = 'rest';
+
+function findGroup(file: string): string {
+  const hasFile = (folder: string) => matchesGlob(file, `${folder}{,/**}`);
+  return Object.keys(GROUPS).find((name) => GROUPS[name]?.some(hasFile)) ?? REST;
+}
+
+/** Returns the programs that run these test files. Paths are relative to the working folder. */
+export function groupFiles(files: readonly string[]): string[] {
   mkdirSync(ENTRIES, { recursive: true });
   const suites = JSON.stringify(new URL('./suites.ts', import.meta.url));
-  return [
-    ...Map.groupBy(
-      files,
-      (file) => /^((packages|apps)\/[^/]+|test\/smoke(?=\/tidy))/.exec(file)?.[0] ?? file,
-    ),
-  ]
-    .sort(([, a], [, b]) => b.length - a.length)
-    .flatMap(([name, group]) => {
-      if (group.length === 1) return group;
-      const entry = join(ENTRIES, `${name.replace('/', '-')}.mjs`);
-      writeFileSync(
-        entry,
-        `import { runSuites } from ${suites};\nawait runSuites(${JSON.stringify(group)});\n`,
-      );
+  const members = Map.groupBy(files, findGroup);
+  return [...Object.keys(GROUPS), REST]
+    .filter((name) => members.has(name))
+    .map((name) => {
+      const entry = join(ENTRIES, `${name}.mjs`);
+      const list = JSON.stringify(members.get(name));
+      writeFileSync(entry, `import { runSuites } from ${suites};\nawait runSuites(${list});\n`);
       return entry;
     });
 }
 
-/** Returns the package that a program of `groupByPackage` tests. Any other path is returned as it is. */
-export function packageOrFile(path: string): string {
-  return dirname(path) === ENTRIES ? basename(path, '.mjs').replace('-', '/') : path;
+/** Returns the name of the group that a program of `groupFiles` runs. Any other path is returned as it is. */
+export function groupOrFile(path: string): string {
+  return dirname(path) === ENTRIES ? `the group ${basename(path, '.mjs')}` : path;
 }

@@ -8,13 +8,18 @@ import { run } from 'node:test';
 import { spec, type TestEvent } from 'node:test/reporters';
 import { parseArgs } from 'node:util';
 import { files, ROOT } from '../../../apps/dev/src/repository.ts';
-import { groupByPackage } from './groups.ts';
+import { groupFiles } from './groups.ts';
 import { bundlePrograms } from './programs.ts';
 import { Summary } from './summary.ts';
 import { findRepeatedFiles, getTestLimitMs, selectShard, type Tier, testFiles } from './tiers.ts';
 
 /** One file more than there are cores keeps them busy while tests wait. The cap bounds the memory. */
 const CONCURRENCY = Math.min(availableParallelism() + 1, 8);
+/**
+ * Most code of `npm test` runs only briefly. With V8's defaults, much CPU time would go into optimizing such code, and into
+ * full collections of a heap that is still growing.
+ */
+const SHORT_RUN_FLAGS = ['--invocation-count-for-turbofan=30000', '--initial-old-space-size=512'];
 const CHECKS = {
   // Each further checker of the compiler repeats much of the work, and the other cores have work of their own.
   types: ['node_modules/typescript/bin/tsc', '--noEmit', '--checkers', '1'],
@@ -41,7 +46,7 @@ else {
   const paths = selectShard([...testFiles(tier), ...(repeated?.keys() ?? [])], values['test-shard']);
   // A group waits for each of its suites, and a pattern can keep one from running.
   const isGrouped = tier === 'unit' && values['test-name-pattern'] === undefined;
-  await runTests(isGrouped ? groupByPackage(paths) : paths, repeated);
+  await runTests(isGrouped ? groupFiles(paths) : paths, repeated);
   for (const report of await Promise.all(checks)) process.stdout.write(report);
 }
 console.log(`\n${summary} It took ${Math.round(process.uptime())} s.`);
@@ -95,6 +100,7 @@ async function runTests(paths: readonly string[], leftOut?: ReadonlyMap<string, 
       process.kill(process.pid, signal);
     });
   }
+  const flags = tier === 'unit' && named.length === 0 ? SHORT_RUN_FLAGS : [];
   const limitMs = getTestLimitMs(tier, paths);
   process.env.TEST_LIMIT_MS = String(limitMs);
   // The watchdog cannot help if a file has crashed, and a program that the file started holds its output open.
@@ -105,7 +111,7 @@ async function runTests(paths: readonly string[], leftOut?: ReadonlyMap<string, 
       const events = run({
         files: batch,
         concurrency: CONCURRENCY,
-        execArgv: [`--import=${new URL('./watchdog.ts', import.meta.url)}`],
+        execArgv: [`--import=${new URL('./watchdog.ts', import.meta.url)}`, ...flags],
         testNamePatterns: values['test-name-pattern'],
         testSkipPatterns: batch.flatMap((path) => leftOut?.get(path) ?? []),
         signal: stop.signal,

@@ -1,5 +1,9 @@
 import { after, describe, test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
+
+/** A file's sockets take some iterations of the event loop to close. They must not get the mocked timers of the next file. */
+const CLOSING_ITERATIONS = 20;
 
 /** Loads and runs test files one after another. Each is a suite, so that its hooks apply to its own tests only. */
 export async function runSuites(files: readonly string[]): Promise<void> {
@@ -18,6 +22,7 @@ export async function runSuites(files: readonly string[]): Promise<void> {
         );
       });
     });
+    for (let i = 0; i < CLOSING_ITERATIONS; i++) await setImmediate();
     process.off('exit', endedEarly);
   }
 }

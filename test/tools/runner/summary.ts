@@ -1,7 +1,7 @@
 import { relative } from 'node:path';
 import type { TestEvent } from 'node:test/reporters';
 import { ROOT } from '../../../apps/dev/src/repository.ts';
-import { packageOrFile } from './groups.ts';
+import { groupOrFile } from './groups.ts';
 
 /** Collects what a reader needs at the end of a long run: the time of each file, what was skipped, and what failed. */
 export class Summary {
@@ -12,12 +12,12 @@ export class Summary {
 
   add({ type, data }: TestEvent): void {
     if (type !== 'test:summary' && type !== 'test:pass' && type !== 'test:fail') return;
-    const file = packageOrFile(relative(ROOT, data.file ?? ROOT));
+    const file = groupOrFile(relative(ROOT, data.file ?? ROOT));
     if (type === 'test:summary') {
       if (file.endsWith('.test.ts')) this.#durations.push({ file, ms: data.duration_ms });
       return;
     }
-    // The files that share a package's process are suites of that process.
+    // The files that share a group's process are suites of that process.
     if (data.details.type === 'suite' && data.nesting === 0 && data.name.endsWith('.test.ts'))
       this.#durations.push({ file: data.name, ms: data.details.duration_ms });
     if (type === 'test:fail') {

@@ -350,7 +350,7 @@ test('a socket that is refused before its welcome cannot keep its slot by ignori
   // The library itself would end the socket after 30 s, so the test stops the library's timer.
   const { setTimeout: schedule } = globalThis;
   t.mock.method(globalThis, 'setTimeout', (run: () => void, ms: number) =>
-    ms === 30_000 ? undefined : schedule(run, ms),
+    ms === 30_000 ? schedule(() => {}, 0) : schedule(run, ms),
   );
   const server = await serve();
   const ws = new WebSocket(`ws://127.0.0.1:${server.port}/v1/watch`, ['watch.v1+json']);
