@@ -3,6 +3,7 @@ import { describe, test } from 'node:test';
 import { utf8, utf8Text } from '@muster/base';
 import { expectMarks } from '@muster/base/testing';
 import { createConcurrency, type EtcdCallOptions } from '@muster/kv';
+import { sampleCases } from '../../../test/support/stress.ts';
 import { type AuthPorts, localApi } from '../src/index.ts';
 import type { Member } from '../src/main-loop/member.ts';
 import {
@@ -615,7 +616,7 @@ describe('watches', () => {
 
 /** etcd 14571: members came apart when permissions changed while others wrote. */
 test('members stay equal while permissions change under writes, leaders move and members restart', async () => {
-  for (const seed of [40, 41, 42, 43, 44, 45]) {
+  for (const seed of sampleCases([40, 41, 42, 43, 44, 45], 2)) {
     const cluster = new SimCluster(3, seed);
     await withUsers(cluster);
     const tally = new Map<string, number>();

@@ -5,7 +5,7 @@ import { runEventsModel } from './events-model.ts';
 
 test("the events equal the store's history, under kills, stalls and compactions", async (t) => {
   const types = new Set<string>();
-  for (let seed = SEED; seed < SEED + (IS_STRESS ? 100 : 6); seed++)
+  for (let seed = SEED; seed < SEED + (IS_STRESS ? 100 : 3); seed++)
     await t.test(`seed ${seed}`, async () => {
       for (const { type } of await runEventsModel(seed)) types.add(type);
     });

@@ -98,7 +98,7 @@ test('a file with any damage is read to an end or refused by name, and never dif
     ['b', some(prng, 20)],
   ]);
   let refused = 0;
-  for (let i = 0; i < 400; i++) {
+  for (let i = 0; i < scaleRuns(400); i++) {
     const file = Buffer.from(whole);
     for (let n = prng.int(1, 4); n > 0; n--) {
       // Mostly where the structure is.
@@ -113,7 +113,7 @@ test('a file with any damage is read to an end or refused by name, and never dif
       refused++;
     }
   }
-  assert.ok(refused > 50, `seed ${SEED}: only ${refused} were refused`);
+  assert.ok(refused > scaleRuns(50), `seed ${SEED}: only ${refused} were refused`);
 });
 
 test('a cycle of pages, a page of another, a tree of two buckets are refused', () => {

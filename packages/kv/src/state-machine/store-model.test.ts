@@ -295,9 +295,9 @@ test('a read that takes many steps shows the store as it was when it began', asy
       checkAll(h, model);
       finished += reads.finished;
     }),
-    { numRuns: 200 },
+    { numRuns: scaleRuns(200) },
   );
-  assert.ok(finished > 1000, `only ${finished} reads were finished`);
+  assert.ok(finished > scaleRuns(1000), `only ${finished} reads were finished`);
 });
 
 test('a compaction leaves what a slow read still needs', (t) => {

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { Prng, utf8 } from '@muster/base';
 import { expectMarks } from '@muster/base/testing';
 import { fc } from '../../../../test/support/fast-check.ts';
+import { scaleRuns } from '../../../../test/support/stress.ts';
 import { holds, WatchHistory } from '../../test/watch-history.ts';
 import { AFTER_ALL_KEYS } from '../intervals/interval-set.ts';
 import { IntervalTree } from '../intervals/interval-tree.ts';
@@ -15,7 +16,7 @@ test('an interval index answers as a list of intervals does, under inserts and d
   const list = new Map<string, { start: string; end: string }>();
   const word = () =>
     Array.from({ length: prng.int(1, 3) }, () => prng.pick(['a', 'b', 'c', '\xff'])).join('');
-  for (let i = 0; i < 5000; i++) {
+  for (let i = 0; i < scaleRuns(5000); i++) {
     const [start, end] = [word(), prng.chance(0.2) ? AFTER_ALL_KEYS : word()];
     const id = `${start}|${end}`;
     const there = list.has(id);

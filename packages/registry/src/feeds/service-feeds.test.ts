@@ -4,6 +4,7 @@ import { Prng, utf8 } from '@muster/base';
 import { ManualClock } from '@muster/base/testing';
 import { KvError } from '@muster/contract';
 import type { EtcdApi, EtcdCallOptions, WatchResponse } from '@muster/kv';
+import { scaleRuns } from '../../../../test/support/stress.ts';
 import { StoreApi } from '../../../kv/test/store-api.ts';
 import { remote } from '../../test/remote.ts';
 import { FEED_LIMITS, type FeedLimits, ServiceFeeds } from './service-feeds.ts';
@@ -108,7 +109,7 @@ test('subscribers beyond the limit are refused, and whatever ends the watch ends
 });
 
 test('nobody skips or repeats a change, however they join, stall and fall out of what is kept', async () => {
-  for (let seed = 0; seed < 60; seed++) {
+  for (let seed = 0; seed < scaleRuns(60); seed++) {
     const prng = new Prng(seed);
     const feedBytes = prng.pick([1, 3000, 1e6]);
     const { store, feeds, changes, write, pass, subscribe } = setup({ feedBytes }, seed % 2 === 1);

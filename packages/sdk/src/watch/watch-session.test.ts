@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '@muster/base';
 import type { EntryResource, KvEvent, SubFrame } from '@muster/contract';
+import { SEED, scaleRuns } from '../../../../test/support/stress.ts';
 import { parseCursor } from './cursor.ts';
 import { KV_SHAPE } from './item-shapes.ts';
 import {
@@ -297,9 +298,8 @@ function run(seed: number): { repairs: number; revisions: number } {
 }
 
 test('whatever is cut, repeated, compacted or restored, the consumer holds what the store had at its revision', () => {
-  const first = Number(process.env.SEED ?? 1);
   const total = { repairs: 0, revisions: 0 };
-  for (let seed = first; seed < first + (process.env.SEED ? 1 : 400); seed++) {
+  for (let seed = SEED; seed < SEED + scaleRuns(400); seed++) {
     try {
       const counts = run(seed);
       total.repairs += counts.repairs;
@@ -308,7 +308,7 @@ test('whatever is cut, repeated, compacted or restored, the consumer holds what 
       throw new Error(`SEED=${seed}`, { cause: error });
     }
   }
-  if (!process.env.SEED) assert(total.repairs > 100 && total.revisions > 5000, JSON.stringify(total));
+  assert(total.repairs > scaleRuns(100) && total.revisions > scaleRuns(5000), JSON.stringify(total));
 });
 
 test('a watch from a cursor, without a snapshot, gets every later revision once and in order across cuts', () => {

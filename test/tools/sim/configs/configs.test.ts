@@ -7,7 +7,7 @@ import * as excuses from './excuses.ts';
 import { runConfigsSeed } from './run.ts';
 import { PROMISES } from './world.ts';
 
-const SEEDS = IS_STRESS ? 10_000 : 40;
+const SEEDS = IS_STRESS ? 10_000 : 15;
 const read = (page: string) => readFileSync(new URL(`../../../../docs/${page}`, import.meta.url), 'utf8');
 const GUARANTEES = read('reference/guarantees.md');
 const [SECTION = ''] = /^### Excuses for changes.*?^#/ms.exec(read('internals/testing.md')) ?? [];

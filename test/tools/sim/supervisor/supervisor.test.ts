@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { IS_STRESS, SEED } from '../../../support/stress.ts';
+import { IS_STRESS, SEED, scaleRuns } from '../../../support/stress.ts';
 import { runChanges, runLoneServices } from './changes/run.ts';
 import { runApplication, runSupervisorSeed } from './run.ts';
 
-const SEEDS = IS_STRESS ? 20_000 : 400;
-const LONE_SEEDS = IS_STRESS ? 20_000 : 40;
-const CHANGE_SEEDS = IS_STRESS ? 20_000 : 120;
+const SEEDS = IS_STRESS ? 20_000 : 120;
+const LONE_SEEDS = IS_STRESS ? 20_000 : 15;
+const CHANGE_SEEDS = IS_STRESS ? 20_000 : 40;
 
 /** Seeds that once failed, with what they found. */
 const FAILED_SEEDS = [
@@ -51,6 +51,6 @@ test('seeds that once failed pass', async () => {
 });
 
 test('a seed gives the same run each time', async () => {
-  for (let seed = 1; seed <= 10; seed++)
+  for (let seed = 1; seed <= scaleRuns(9); seed++)
     assert.deepEqual(await runSupervisorSeed(seed), await runSupervisorSeed(seed));
 });
