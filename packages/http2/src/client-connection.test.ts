@@ -27,7 +27,7 @@ async function connect(t: TestContext) {
   const frames: Http2Frame[] = [];
   const reader = new Http2FrameReader('server');
   const write = (chunk: Buffer, _: string, done: () => void) => {
-    reader.push(chunk);
+    reader.push(Buffer.from(chunk));
     for (let frame = reader.next(); frame; frame = reader.next()) frames.push(frame);
     done();
   };

@@ -1,10 +1,16 @@
-import { connect as connectTcp, isIP, type LookupFunction } from 'node:net';
+import { connect as connectTcp, isIP, type LookupFunction, type OnReadOpts } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
+import { takeBuffer } from './buffer-pool.ts';
 import { ClientConnection } from './client-connection.ts';
 import { DEFAULT_LIMITS } from './default-limits.ts';
+import { ROOM_BYTES } from './frame-writer.ts';
+import { lend } from './loan.ts';
 
 /** TCP checks a connection that has been silent for this long, which finds a host that is gone. */
 const KEEP_ALIVE_MS = 30_000;
+
+/** All connections read into this buffer, one at a time. A relay can write one read without waiting. */
+let input: Buffer | undefined;
 
 export type Http2Endpoint = {
   /** A name or an address, without the brackets of IPv6. */
@@ -21,7 +27,16 @@ export function connectHttp2(
   { host, port, tls, lookup }: Http2Endpoint,
   timeoutMs: number,
 ): ClientConnection {
-  const address = { host, port, ...(lookup && { lookup }) };
+  const buffer = (input ??= takeBuffer(ROOM_BYTES));
+  const onread: OnReadOpts = {
+    buffer,
+    callback(length) {
+      lend(() => connection.read(buffer.subarray(0, length)));
+      return true;
+    },
+  };
+
+  const address = { host, port, onread, ...(lookup && { lookup }) };
   const servername = tls?.servername ?? (isIP(host) ? '' : host);
   const socket = tls
     ? connectTls({ ...tls, ...address, servername, ALPNProtocols: ['h2'] })
@@ -32,5 +47,6 @@ export function connectHttp2(
   socket.cork();
   socket.once(tls ? 'secureConnect' : 'connect', () => socket.uncork());
 
-  return new ClientConnection(socket, { ...DEFAULT_LIMITS, prefaceTimeoutMs: timeoutMs });
+  const connection = new ClientConnection(socket, { ...DEFAULT_LIMITS, prefaceTimeoutMs: timeoutMs });
+  return connection;
 }

@@ -135,7 +135,7 @@ export abstract class Http2Connection<Stream extends Http2Stream>
     this.#deadline = setTimeout(() => this.#timeOut(), options.prefaceTimeoutMs);
 
     socket.setNoDelay();
-    socket.on('data', (chunk: Buffer) => this.#read(chunk));
+    socket.on('data', (chunk: Buffer) => this.read(chunk));
     socket.on('end', () => this.close(LINGER_MS));
     socket.on('error', (error) => this.#noteError(error));
     socket.on('close', () => this.destroy());
@@ -278,7 +278,8 @@ export abstract class Http2Connection<Stream extends Http2Stream>
     return this.#state === 'closed' || this.socket.destroyed;
   }
 
-  #read(chunk: Buffer): void {
+  /** @internal Takes the socket's next bytes, which may be lent. */
+  read(chunk: Buffer): void {
     if (this.#isGone) return;
     try {
       this.#reader.push(chunk);

@@ -1,5 +1,6 @@
 import { ByteCollector } from '@muster/base';
 import { PRIORITY_BYTES, protocolError, unpadded } from './frame-reader.ts';
+import { keep } from './loan.ts';
 import {
   ConnectionError,
   Flag,
@@ -68,7 +69,8 @@ export class FieldBlockReader {
     if (collector.length + frame.payload.length > this.#bytesMax) {
       throw new ConnectionError(Http2Code.ENHANCE_YOUR_CALM, `headers exceed ${this.#bytesMax} bytes`);
     }
-    collector.push(frame.payload);
+    // After an empty HEADERS frame, the collector holds on to this piece.
+    collector.push(keep(frame.payload));
     if (!isLast) return undefined;
     this.#open = undefined;
     return { ...first, bytes: Buffer.from(collector.bytes) };

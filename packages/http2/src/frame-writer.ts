@@ -1,4 +1,6 @@
 import type { Socket } from 'node:net';
+import { recycleBuffer, takeBuffer } from './buffer-pool.ts';
+import { beforeLoanEnds, isLent } from './loan.ts';
 import {
   Flag,
   FRAME_HEADER_BYTES,
@@ -12,7 +14,7 @@ import {
  * Bodies wait in their streams while this much output is unsent. It also bounds the copying in one event-loop
  * iteration.
  */
-const ROOM_BYTES = 128 * 1024;
+export const ROOM_BYTES = 128 * 1024;
 /** An HPACK instruction: the dynamic table has the size 0. */
 const NO_TABLE = Buffer.from([0x20]);
 
@@ -31,6 +33,8 @@ export class FrameWriter {
   readonly #onChange: () => void;
   #frames: Http2Frame[] = [];
   #bytes = 0;
+  /** Whether a payload in `#frames` is lent, so that they are flushed when the loan ends. */
+  #hasLentPayload = false;
   /** The latest HEADERS or DATA frame, until it is flushed. */
   #latest: { flags: number; readonly streamId: number } | undefined;
 
@@ -49,10 +53,14 @@ export class FrameWriter {
     return this.unsentBytes < ROOM_BYTES;
   }
 
-  /** The payload is copied later, so it must not change. */
+  /** The payload is copied later, so it must not change, unless it is lent. */
   write(type: number, flags: number, streamId: number, payload: Buffer): void {
     const frame = { type, flags, streamId, payload };
     if (this.#frames.push(frame) === 1) process.nextTick(this.flush);
+    if (!this.#hasLentPayload && isLent(payload)) {
+      this.#hasLentPayload = true;
+      beforeLoanEnds(this.flush);
+    }
     this.#bytes += FRAME_HEADER_BYTES + payload.length;
     this.totalBytes += FRAME_HEADER_BYTES + payload.length;
     if (type > FrameType.HEADERS) return;
@@ -92,9 +100,10 @@ export class FrameWriter {
     const length = this.#bytes;
     this.#frames = [];
     this.#bytes = 0;
+    this.#hasLentPayload = false;
     this.#latest = undefined;
     if (length === 0 || !this.#socket.writable) return;
-    const bytes = Buffer.allocUnsafe(length);
+    const bytes = takeBuffer(length);
     let at = 0;
     for (const { type, flags, streamId, payload } of frames) {
       bytes.writeInt32BE((payload.length << 8) | type, at);
@@ -103,7 +112,11 @@ export class FrameWriter {
       bytes.set(payload, at + FRAME_HEADER_BYTES);
       at += FRAME_HEADER_BYTES + payload.length;
     }
-    this.#socket.write(bytes, this.#onChange);
+    this.#socket.write(bytes, (error) => {
+      // A socket that is being destroyed may still refer to the bytes.
+      if (!error && !this.#socket.destroyed) recycleBuffer(bytes);
+      this.#onChange();
+    });
     this.#onChange();
   };
 }

@@ -1,6 +1,5 @@
 import type { BudgetShare } from '@muster/admission';
-
-const BLOCK_BYTES = 16 * 1024;
+import { BLOCK_BYTES, takeBuffer } from './buffer-pool.ts';
 
 /**
  * Buffers a body while its reader is paused. The bytes are copied into blocks, because a small view would
@@ -23,7 +22,7 @@ export class ReceiveBuffer {
   push(data: Buffer): void {
     for (let at = 0; at < data.length;) {
       if (this.#filled === BLOCK_BYTES) {
-        this.#blocks.push(Buffer.allocUnsafeSlow(BLOCK_BYTES));
+        this.#blocks.push(takeBuffer(BLOCK_BYTES));
         this.#filled = 0;
       }
       const copied = data.copy(this.#blocks.at(-1) as Buffer, this.#filled, at);
@@ -33,7 +32,7 @@ export class ReceiveBuffer {
     this.#share.hold(this.#blocks.length * BLOCK_BYTES);
   }
 
-  /** Removes and returns the oldest bytes, at most 16 KiB. */
+  /** Removes and returns the oldest bytes, at most 16 KiB. The caller may recycle them. */
   shift(): Buffer | undefined {
     const block = this.#blocks.shift();
     this.#share.hold(this.#blocks.length * BLOCK_BYTES);

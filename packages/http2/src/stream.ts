@@ -1,7 +1,9 @@
 import type { Socket } from 'node:net';
 import type { BudgetShare, ClientId, MemoryBudget } from '@muster/admission';
 import { assert } from '@muster/base';
+import { recycleBuffer } from './buffer-pool.ts';
 import type { HeaderField } from './hpack.ts';
+import { keep, lend } from './loan.ts';
 import { FrameType, Http2Code, NO_BYTES, UINT31_MAX, uint32s } from './protocol.ts';
 import { ReceiveBuffer } from './receive-buffer.ts';
 import { ReceiveWindow, type WindowReserve } from './receive-window.ts';
@@ -15,6 +17,11 @@ const JOINED_BYTES = 1024;
 
 /** Receives the events of one stream. None comes after `onClose`. */
 export type StreamListener = {
+  /**
+   * A listener sets this if it is done with each chunk when `onData` returns, which saves a copy. It may pass the chunk to `write` of
+   * another stream. Afterwards the chunk may have the bytes of other streams.
+   */
+  readonly borrowsData?: boolean;
   /** A piece of the peer's body has arrived. It may be a view of a much larger buffer. */
   onData(chunk: Buffer): void;
   /** The peer's trailers have arrived, as alternating names and values. A paused stream may still have some of the body. */
@@ -132,7 +139,7 @@ export abstract class Http2Stream<
     this.#charge.hold(bytes);
   }
 
-  /** Sends or queues a piece of the body, which must not change afterwards. If it returns false, `onDrain` follows. */
+  /** Sends or queues a piece of the body, which must be borrowed or not change afterwards. If it returns false, `onDrain` follows. */
   write(data: Buffer): boolean {
     if (this.#state !== 'open') return true;
     assert(this.#output === 'open', 'nothing is written after the end of a message');
@@ -149,7 +156,7 @@ export abstract class Http2Stream<
     }
     // The first piece may be partly sent.
     const last = this.#unsent.length > this.#unsentAt + 1 ? this.#unsent.at(-1) : undefined;
-    if (last === undefined || last.length + data.length > JOINED_BYTES) this.#unsent.push(data);
+    if (last === undefined || last.length + data.length > JOINED_BYTES) this.#unsent.push(keep(data));
     else this.#unsent[this.#unsent.length - 1] = Buffer.concat([last, data]);
     this.#unsentBytes += data.length;
     this.#scheduleSending();
@@ -185,13 +192,27 @@ export abstract class Http2Stream<
     if (this.#withdrawDelivery !== undefined || this.#unread?.isEmpty !== false) return;
     this.#withdrawDelivery = this.connection.later(() => {
       this.#withdrawDelivery = undefined;
-      for (let blocks = 0; blocks < BLOCKS_PER_TASK && !this.#paused; blocks++) {
-        const chunk = this.#unread?.shift();
-        if (chunk !== undefined) this.#deliver(chunk);
-      }
-      this.maybeDeliverEnd();
+      if (this.listener?.borrowsData) this.#lendUnread();
+      else this.#deliverUnread();
       if (!this.#paused) this.resume();
     });
+  }
+
+  #lendUnread(): void {
+    for (const block of lend(() => this.#deliverUnread())) recycleBuffer(block);
+  }
+
+  /** Returns the blocks that it has delivered. */
+  #deliverUnread(): Buffer[] {
+    const blocks: Buffer[] = [];
+    while (blocks.length < BLOCKS_PER_TASK && !this.#paused) {
+      const block = this.#unread?.shift();
+      if (block === undefined) break;
+      blocks.push(block);
+      this.#deliver(block);
+    }
+    this.maybeDeliverEnd();
+    return blocks;
   }
 
   /** @internal Takes a frame's part of the body. `frameBytes` includes the padding, which counts for flow control. */
@@ -301,7 +322,7 @@ export abstract class Http2Stream<
 
   #deliver(chunk: Buffer): void {
     this.#consumed(chunk.length);
-    this.listener?.onData(chunk);
+    this.listener?.onData(this.listener.borrowsData ? chunk : keep(chunk));
   }
 
   #consumed(bytes: number): void {

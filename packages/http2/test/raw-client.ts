@@ -46,7 +46,7 @@ export class RawClient {
     this.budget = options.budget ?? new MemoryBudget();
     const write = (chunk: Buffer, _: string, done: () => void): void => {
       const take = (): void => {
-        this.#record(chunk);
+        this.#record(Buffer.from(chunk));
         done();
       };
       if (this.#isReading) take();

@@ -27,6 +27,7 @@ export function buildCallOptions(
     getTrailers: isStreamed && !isGrpcCall ? () => filterTrailers(exchange.trailers) : undefined,
     dedicated: chooseConnection(exchange, destination),
     isRelayed: true,
+    borrowsData: exchange.isHttp2,
     upgrade: upgrade || null,
     scheme: isGrpcCall ? 'grpc' : undefined,
     arrivedAtMs: isGrpcCall ? performance.now() : undefined,

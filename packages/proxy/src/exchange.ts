@@ -142,7 +142,7 @@ export type Exchange = ProxyRequestHead & {
   onDrain: (() => void) | undefined;
   /** Sends a status with its headers and reason phrase. Informational statuses (1xx) may precede the final status. */
   respond(status: number, head: MessageHead, text?: string): void;
-  /** Sends a part of the response's body. Returns false if nothing more should be written before `onDrain`. */
+  /** Sends a part of the response's body, which may be borrowed with HTTP/2. Returns false if nothing more should be written before `onDrain`. */
   write(chunk: Buffer): boolean;
   /** Completes the response. `trailers` are alternating names and values. */
   end(trailers: readonly string[]): void;

@@ -22,6 +22,7 @@ export type Http2Origin = { readonly scheme: string; readonly authority: string 
 
 /** Runs one request on a stream, and passes the response to a handler of undici. An error that the handler throws fails the request. */
 export class Http2Request implements ResponseListener, BodySink {
+  readonly borrowsData = true;
   readonly #options: ProxiedRequestOptions;
   readonly #handler: Dispatcher.DispatchHandler;
   readonly #controller: RequestController;
@@ -204,8 +205,8 @@ export class Http2Request implements ResponseListener, BodySink {
   onData(chunk: Buffer): void {
     this.#timer.awaitBody();
     try {
-      // Other calls' bytes lie beside the chunk, and a program may transfer or keep the whole buffer.
-      const own = this.#options.isRelayed ? chunk : Buffer.from(new Uint8Array(chunk).buffer);
+      // The chunk is borrowed. Its copy has a buffer to itself, because a program may transfer or keep the whole buffer.
+      const own = this.#options.borrowsData ? chunk : Buffer.from(new Uint8Array(chunk).buffer);
       this.#controller.reportData(own);
       if (this.#controller.paused) this.#pause();
     } catch (error) {

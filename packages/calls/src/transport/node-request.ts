@@ -33,8 +33,10 @@ export type ProxiedRequestOptions = Dispatcher.DispatchOptions & {
   readonly arrivedAtMs?: number | undefined;
   /** A proxy sets this for a streamed body. It is called at the body's end, and returns alternating names and values. */
   readonly getTrailers?: (() => readonly string[]) | undefined;
-  /** A proxy sets this to get a response of HTTP/2 without copies: the headers as text, and the body as views of the connection's input. */
+  /** A proxy sets this to have a request of HTTP/2 sent as it is, and to get the response's headers as text. */
   readonly isRelayed?: boolean | undefined;
+  /** A proxy sets this if it only writes the response's body to a stream of HTTP/2. It then borrows each chunk, as a listener of a stream may. */
+  readonly borrowsData?: boolean | undefined;
   /** A proxy sets this for a request of HTTP/1.1 that must not use the shared connections. */
   readonly dedicated?: OwnAgent | undefined;
 };
