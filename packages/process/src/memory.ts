@@ -46,7 +46,8 @@ export const SERVER_POLICY: MemoryPolicy = {
 export const SIDECAR_POLICY: MemoryPolicy = {
   youngBytesMax: 16 * MIB,
   calmYoungBytesMax: 0,
-  busyCollectionsPerSecond: 50,
+  // Requests that outlive two collections reach the old generation, which costs several times as much to collect.
+  busyCollectionsPerSecond: 10,
   // Buffers count towards this limit. With less, large bodies cause several full collections a second.
   growthPercent: 150,
   largeGrowthPercent: 150,
@@ -58,6 +59,7 @@ export const SIDECAR_POLICY: MemoryPolicy = {
 /** The policy of `musterd up`, of plain `musterd` and of their members, which are idle most of the time. */
 export const PROJECT_POLICY: MemoryPolicy = {
   ...SIDECAR_POLICY,
+  busyCollectionsPerSecond: 50,
   growthPercent: 50,
   largeGrowthPercent: 50,
   delaysCompilers: true,
