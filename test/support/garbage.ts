@@ -4,8 +4,8 @@ import { runInNewContext } from 'node:vm';
 
 setFlagsFromString('--expose-gc');
 
-/** Runs a full garbage collection. The target of a `WeakRef` survives it in the turn in which it was made or read. */
-export const collectGarbage = runInNewContext('gc') as () => void;
+/** Runs a garbage collection, by default a full one. The target of a `WeakRef` survives it in the turn in which it was made or read. */
+export const collectGarbage = runInNewContext('gc') as (options?: { type: 'minor' }) => void;
 
 /** Returns the bytes of heap that one result of `make` keeps, as an average over 200. */
 export function bytesOfEach(make: () => unknown): number {

@@ -20,6 +20,7 @@ export {
 export { type Clock, longTimers, type Timer } from './clock.ts';
 export { binarySearch } from './collections/binary-search.ts';
 export { InFlightMap } from './collections/in-flight-map.ts';
+export { InFlightSet } from './collections/in-flight-set.ts';
 export { IntegerMap } from './collections/integer-map.ts';
 export { addRecent, setRecent } from './collections/recent.ts';
 export { createObject, isObject, setMember } from './collections/safe-object.ts';

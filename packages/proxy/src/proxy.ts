@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
+import { InFlightSet } from '@muster/base';
 import { closeWebSockets, DispatcherCall } from '@muster/calls';
 import { DEFAULT_FINISH_MS, resetSocket } from '@muster/calls/finish';
 import { isLoopback, parseUrl } from '@muster/contract';
@@ -78,7 +79,7 @@ export class ServiceProxy {
   readonly #relay: Relay;
   readonly #ports = new Map<number, Server>();
   readonly #sockets = new Set<Socket>();
-  readonly #transfers: Transfers = new Set();
+  readonly #transfers: Transfers = new InFlightSet();
   #hasCut = false;
   #warnedAtMs = Number.NEGATIVE_INFINITY;
 

@@ -97,6 +97,7 @@ export class Forwarder implements CallHandler, Transfer {
   #endsByClose = false;
   #events: EventStreamScanner | undefined;
   #offDrain: (() => void) | undefined;
+  #leaveTransfers: (() => void) | undefined;
 
   constructor(exchange: Exchange, destination: string, transfers: Transfers) {
     this.#exchange = exchange;
@@ -124,7 +125,7 @@ export class Forwarder implements CallHandler, Transfer {
     if (this.#exchange.isOver) return abort();
 
     this.#exchange.onCancel = abort;
-    this.#transfers.add(this);
+    this.#leaveTransfers ??= this.#transfers.add(this);
     this.#followDrain(() => () => {});
   }
 
@@ -139,7 +140,9 @@ export class Forwarder implements CallHandler, Transfer {
       this.#followDrain(closeAfterGrace(() => this.drain()));
     }
 
-    this.#exchange.onDrain = () => controller.resume();
+    // V8 allocates a literal that is assigned to a property in the old generation, where it would keep the whole request alive.
+    const resume = () => controller.resume();
+    this.#exchange.onDrain = resume;
     this.#exchange.respond(status, head, text);
   }
 
@@ -155,7 +158,7 @@ export class Forwarder implements CallHandler, Transfer {
 
   #stopFollowing(): void {
     this.#offDrain?.();
-    this.#transfers.delete(this);
+    this.#leaveTransfers?.();
   }
 
   /** The client gets a complete response, and the instance sees a client that has left. */

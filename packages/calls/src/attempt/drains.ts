@@ -1,5 +1,6 @@
 /** Decides when the connections that would not end by themselves must leave their instance. Each protocol then chooses a good moment. */
 
+import { InFlightSet } from '@muster/base';
 import type { Off } from '@muster/contract/client';
 import { instanceIdentity, isServing, type KnownInstance } from '@muster/services';
 import type { CallClock } from './connect-timer.ts';
@@ -42,7 +43,7 @@ type Drain = {
 /** The WebSockets, event streams and TCP connections to one service, and the drains of its instances. Both are kept by instance identity. */
 export class ConnectionDrains {
   readonly #clock: CallClock;
-  readonly #connections = new Map<string, Set<Connection>>();
+  readonly #connections = new Map<string, InFlightSet<Connection>>();
   readonly #drains = new Map<string, Drain>();
   #isDrainingAll = false;
 
@@ -53,8 +54,9 @@ export class ConnectionDrains {
   /** Follows a connection to an instance. Call the result when the connection has ended. */
   follow(identity: string, listener: DrainListener): Off {
     const connection: Connection = { identity, isCut: false, listener };
-    const siblings = this.#connections.get(identity) ?? new Set();
-    this.#connections.set(identity, siblings.add(connection));
+    const siblings = this.#connections.get(identity) ?? new InFlightSet();
+    this.#connections.set(identity, siblings);
+    const leaveSiblings = siblings.add(connection);
 
     const drain = this.#drains.get(identity);
     if (this.#isDrainingAll || drain?.takesCalls === false) beginDrain(connection);
@@ -62,8 +64,8 @@ export class ConnectionDrains {
 
     return () => {
       cancelDrain(connection);
-      const wasFollowed = siblings.delete(connection);
-      if (wasFollowed && siblings.size === 0) this.#connections.delete(identity);
+      leaveSiblings();
+      if (this.#connections.get(identity)?.size === 0) this.#connections.delete(identity);
     };
   }
 

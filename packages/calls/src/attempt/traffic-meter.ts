@@ -1,3 +1,4 @@
+import { InFlightSet } from '@muster/base';
 import {
   type CallStatus,
   classifyStatus,
@@ -61,9 +62,6 @@ class Row {
   }
 }
 
-/** A set's discarded storage keeps its entries until a full collection. A slot is emptied at the end of its call, so that the call dies young. */
-type Slot = { reportIfLong: (() => boolean) | undefined };
-
 /** Counts the statuses and latencies of one service's attempts, by instance and by operation, until they are reported. */
 export class TrafficMeter {
   /** The pool sets this. */
@@ -78,7 +76,8 @@ export class TrafficMeter {
   readonly #onFirst: () => void;
   readonly #rows = new Map<Target | string | undefined, Row>();
   readonly #operations = new Map<string, Row>();
-  readonly #running = new Set<Slot>();
+  /** A check for each running attempt that has not been reported. */
+  readonly #running = new InFlightSet<() => void>();
   readonly #callers = new Map<string, TrafficMeter>();
   #isDue = false;
   /** The `since` of the trial under which calls are being counted. */
@@ -136,13 +135,11 @@ export class TrafficMeter {
 
   /** Calls `reportIfLong` before each report, until it returns true or the result is called. */
   watch(reportIfLong: () => boolean): () => void {
-    const slot: Slot = { reportIfLong };
-    this.#running.add(slot);
+    const unwatch = this.#running.add(() => {
+      if (reportIfLong()) unwatch();
+    });
     this.#markDue();
-    return () => {
-      slot.reportIfLong = undefined;
-      this.#running.delete(slot);
-    };
+    return unwatch;
   }
 
   /** Reports without waiting for the interval, so that the news reaches the registry before the acknowledgement of a drain. */
@@ -244,7 +241,7 @@ export class TrafficMeter {
   }
 
   #takeCounted(): ReportRow[] {
-    for (const slot of this.#running) if (slot.reportIfLong?.()) this.#running.delete(slot);
+    for (const check of this.#running) check();
 
     const taken = [...this.#rows, ...this.#operations];
     this.#rows.clear();

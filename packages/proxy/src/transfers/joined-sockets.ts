@@ -22,10 +22,10 @@ export class JoinedSockets implements Transfer {
     this.#client = client;
     this.#instance = instance;
 
-    transfers.add(this);
+    const leaveTransfers = transfers.add(this);
     const forget = () => {
       if (!client.destroyed || !instance.destroyed) return;
-      transfers.delete(this);
+      leaveTransfers();
       this.#stopDraining();
     };
     whenClosed(client, () => passClose(client, instance));

@@ -1,5 +1,6 @@
 /** The work that a proxy has accepted and not finished. A stop waits for it, whether the proxy stops or an instance does. */
 import type { Socket } from 'node:net';
+import type { InFlightSet } from '@muster/base';
 import type { DrainListener } from '@muster/calls';
 import { resetSocket } from '@muster/calls/finish';
 
@@ -19,7 +20,7 @@ export type Transfer = {
   cut?(): void;
 };
 
-export type Transfers = Set<Transfer>;
+export type Transfers = InFlightSet<Transfer>;
 
 /** A client's connection of HTTP. Only HTTP/2 can announce its end apart from a response. */
 export type ServedConnection = Pick<Transfer, 'isShuttingDown' | 'drain'> & {
@@ -41,6 +42,6 @@ export function followConnection(transfers: Transfers, socket: Socket, connectio
     drain: () => connection.drain?.(),
     cut: () => resetSocket(socket),
   };
-  transfers.add(transfer);
-  socket.once('close', () => transfers.delete(transfer));
+  const leaveTransfers = transfers.add(transfer);
+  socket.once('close', leaveTransfers);
 }
