@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { PassThrough } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { http2Frame } from '../../../test/support/http2-frames.ts';
 import { until } from '../../../test/support/until.ts';
@@ -12,7 +13,9 @@ import type { ClientConnection } from './client-connection.ts';
 import type { ClientStream, ResponseListener } from './client-stream.ts';
 import { connectHttp2 } from './connect.ts';
 import { DEFAULT_LIMITS } from './default-limits.ts';
+import { FrameWriter } from './frame-writer.ts';
 import { encodeFields } from './hpack.ts';
+import { lend } from './loan.ts';
 import { Flag, FrameType } from './protocol.ts';
 import { ServerConnection } from './server-connection.ts';
 import type { ServerStream } from './server-stream.ts';
@@ -122,6 +125,18 @@ test('headers that span two reads survive the second one, also after an empty fr
   await until(() => heads.length === 1);
 
   assert.deepEqual(heads[0]?.slice(0, 2), ['owner', 'first']);
+});
+
+test('a writer is done with a lent payload when the loan ends', () => {
+  const socket = new PassThrough();
+  const writer = new FrameWriter(socket as unknown as Socket, () => {});
+  const block = takeBuffer(BLOCK_BYTES).fill('a');
+
+  lend(() => writer.write(FrameType.DATA, 0, 1, block.subarray(0, 3)));
+  block.fill('b');
+  writer.flush();
+
+  assert.deepEqual(socket.read(), data(1, Buffer.from('aaa')));
 });
 
 test('the pool hands a recycled buffer out once, and takes none that it has not made', () => {
