@@ -1,10 +1,10 @@
 import { connect as connectTcp, isIP, type LookupFunction, type OnReadOpts } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
-import { takeBuffer } from './buffer-pool.ts';
 import { ClientConnection } from './client-connection.ts';
 import { DEFAULT_LIMITS } from './default-limits.ts';
 import { ROOM_BYTES } from './frame-writer.ts';
-import { lend } from './loan.ts';
+import { takeBuffer } from './memory/buffer-pool.ts';
+import { lend } from './memory/loan.ts';
 
 /** TCP checks a connection that has been silent for this long, which finds a host that is gone. */
 const KEEP_ALIVE_MS = 30_000;

@@ -1,6 +1,6 @@
 import { ByteCollector } from '@muster/base';
 import { PRIORITY_BYTES, protocolError, unpadded } from './frame-reader.ts';
-import { keep } from './loan.ts';
+import { keep } from './memory/loan.ts';
 import {
   ConnectionError,
   Flag,

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
-import { recycleBuffer, takeBuffer } from './buffer-pool.ts';
-import { beforeLoanEnds, isLent } from './loan.ts';
+import { recycleBuffer, takeBuffer } from './memory/buffer-pool.ts';
+import { beforeLoanEnds, isLent } from './memory/loan.ts';
 import {
   Flag,
   FRAME_HEADER_BYTES,

@@ -1,11 +1,11 @@
 import type { Socket } from 'node:net';
 import type { BudgetShare, ClientId, MemoryBudget } from '@muster/admission';
 import { assert } from '@muster/base';
-import { recycleBuffer } from './buffer-pool.ts';
 import type { HeaderField } from './hpack.ts';
-import { keep, lend } from './loan.ts';
+import { recycleBuffer } from './memory/buffer-pool.ts';
+import { keep, lend } from './memory/loan.ts';
+import { ReceiveBuffer } from './memory/receive-buffer.ts';
 import { FrameType, Http2Code, NO_BYTES, UINT31_MAX, uint32s } from './protocol.ts';
-import { ReceiveBuffer } from './receive-buffer.ts';
 import { ReceiveWindow, type WindowReserve } from './receive-window.ts';
 import { isRegularField } from './request-head.ts';
 import type { Sender } from './sender.ts';
