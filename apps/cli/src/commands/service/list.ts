@@ -56,10 +56,13 @@ export function countInstances(instances: readonly Instance[]): Counts[] {
   });
 }
 
+/** A value that is no instance's document is shown as an instance that is down. */
+const countDown = ({ down = 0, malformed = 0 }: Counts['status']): number => down + malformed;
+
 /** A column is left out while no instance needs it. */
 export function tabulateServices(services: readonly Counts[]): PrintView {
   const hasCritical = services.some(({ checked, health }) => checked || health.critical);
-  const hasDown = services.some(({ status }) => status.down);
+  const hasDown = services.some(({ status }) => countDown(status));
   const hasRemote = services.some(({ remote }) => remote?.instances);
   const rows = services.map(({ name, instances, status, health, remote }) => ({
     name,
@@ -68,7 +71,7 @@ export function tabulateServices(services: readonly Counts[]): PrintView {
     draining: status.draining ?? 0,
     ...(hasCritical && { critical: health.critical ?? 0 }),
     ...(hasRemote && { remote: remote?.instances ?? 0 }),
-    ...(hasDown && { down: status.down ?? 0 }),
+    ...(hasDown && { down: countDown(status) }),
   }));
   const cells = rows.map((row) => Object.values(row).map(String));
   const head = ['SERVICE', 'INSTANCES', 'UP', 'DRAINING', ...(hasCritical ? ['CRITICAL'] : [])];
