@@ -214,8 +214,7 @@ async function openRegistryAndProxy(
   say: Say,
 ) {
   const loadProxy: LoadProxy = async () => {
-    const agent = await agents.find();
-    const proxy = await agent.loadProxy();
+    const { proxy } = await agents.find();
     return { serve: (server) => proxy.serve(server, undefined, '') };
   };
 

@@ -134,6 +134,10 @@ export async function useLogin(endpoints: readonly string[]): Promise<string | u
 
 /** It polls, because a timer stands still while a laptop sleeps, and a new `musterd login` may mend an ended login. */
 async function keepRenewing(folder: string): Promise<never> {
+  // A process that outlives a short command loads the renewal's code now, before an upgrade can replace it. A renewal reports a failure.
+  await pause(LOOK_EVERY_MS, undefined, { ref: false });
+  await import('@muster/sign-in').catch(() => {});
+
   let reported: string | undefined;
   for (let isWell = true; ;) {
     await pause(isWell ? LOOK_EVERY_MS : RETRY_MS, undefined, { ref: false });

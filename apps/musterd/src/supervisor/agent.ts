@@ -1,7 +1,7 @@
 import { orElse, waitAtMost } from '@muster/base';
 import { CommandFailure } from '@muster/cli/command-line';
 import { DEFAULT_NAMESPACE, isLoopback } from '@muster/contract';
-import type { ServiceProxy } from '@muster/proxy';
+import { ServiceProxy } from '@muster/proxy';
 import { MusterError } from '@muster/sdk';
 import { listLanes, send } from '@muster/sdk/admin';
 import { foregroundClock } from '@muster/sdk/node-clock';
@@ -42,14 +42,12 @@ export function isOwnRegistryRunning(): boolean {
 /** The client and the proxy that the programs with one login share. */
 export class SharedClient {
   readonly registry: OpenRegistry;
-  /** The proxy, once something has needed it. */
-  proxy: ServiceProxy | undefined;
   readonly #say: Say;
   readonly #isShared: boolean;
   readonly #origins: readonly string[];
   /** A port stays open, so that the instances of a service share it across restarts. */
   readonly #ports = new Map<string, Promise<number>>();
-  #loadingProxy: Promise<ServiceProxy> | undefined;
+  #proxy: ServiceProxy | undefined;
 
   constructor(registry: OpenRegistry, say: Say, { isShared = false, origins = [] }: AgentOptions = {}) {
     this.registry = registry;
@@ -58,13 +56,10 @@ export class SharedClient {
     this.#origins = origins;
   }
 
-  loadProxy(): Promise<ServiceProxy> {
+  /** The proxy is created when it is first needed. Its code is loaded from the start, since an upgrade may replace the files. */
+  get proxy(): ServiceProxy {
     const { muster, calls } = this.registry;
-    this.#loadingProxy ??= import('@muster/proxy').then(({ ServiceProxy }) => {
-      this.proxy = new ServiceProxy({ muster, calls, warn: this.#say, origins: this.#origins });
-      return this.proxy;
-    });
-    return this.#loadingProxy;
+    return (this.#proxy ??= new ServiceProxy({ muster, calls, warn: this.#say, origins: this.#origins }));
   }
 
   /** Checks that a service may register, and opens the ports through which it calls others. Rejects with a `CommandFailure`. */
@@ -103,15 +98,14 @@ export class SharedClient {
 
   /** Lets the proxy pass on what it has accepted, and closes the client. Resolves with false if the proxy has cut a connection. */
   async close(): Promise<boolean> {
-    const proxy = await this.#loadingProxy;
-    const isWhole = (await proxy?.close()) ?? true;
+    const isWhole = (await this.#proxy?.close()) ?? true;
     await waitAtMost(foregroundClock, DEADLINES.stop.hurriedRegistryMs, this.registry.muster.close());
     return isWhole;
   }
 
   /** Acts on a second Ctrl-C: the proxy waits no longer than the programs may take. */
   hurry(): void {
-    setTimeout(() => this.proxy?.cut(), DEADLINES.stop.hurriedGraceMs).unref();
+    setTimeout(() => this.#proxy?.cut(), DEADLINES.stop.hurriedGraceMs).unref();
   }
 
   /** Returns the port by which `caller` reaches `service`, or all services. It opens that port the first time. */
@@ -125,8 +119,7 @@ export class SharedClient {
 
   async #openPort(caller: string, port: number, service: string | undefined): Promise<number> {
     try {
-      const proxy = await this.loadProxy();
-      return await proxy.listen('127.0.0.1', port, service, this.#isShared ? caller : undefined);
+      return await this.proxy.listen('127.0.0.1', port, service, this.#isShared ? caller : undefined);
     } catch (error) {
       throw new CommandFailure((error as Error).message);
     }
