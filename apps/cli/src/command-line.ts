@@ -25,3 +25,4 @@ export {
 } from './parser/tree.ts';
 export { CommandFailure, Exit } from './process/failure.ts';
 export { readInputFile } from './process/input-file.ts';
+export { skipWasmOptimization } from './process/wasm.ts';

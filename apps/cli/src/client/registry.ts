@@ -6,6 +6,7 @@ import { type CoreClient, createCommandTransport, createCoreClient } from '@must
 import { callTimeoutMs, type Globals } from '../flags/globals.ts';
 import { badArgs, CommandFailure, Exit } from '../process/failure.ts';
 import type { Io } from '../process/io.ts';
+import { skipWasmOptimization } from '../process/wasm.ts';
 import { type ConnectSpec, loadTls, parseAddress } from './connect.ts';
 
 /** The SDK's messages for a person begin with this text. Its other messages are for a program's log. */
@@ -72,6 +73,7 @@ export async function connectRegistry(
     { ...pems, rejectUnauthorized: !insecureSkipVerify, ...(socketPath && { socketPath }) },
     { refusal: (port) => spec.refusal?.(endpoints.find((url) => url.endsWith(`:${port}`)) ?? '') },
   );
+  skipWasmOptimization();
   const { client, restClient } = core;
   const fail = async (error: unknown): Promise<never> => {
     throw error instanceof MusterError && !call.signal.aborted ? await explainError(error, core) : error;

@@ -1,6 +1,6 @@
 /** `musterd url NAME`: prints the URL of a healthy instance, for shell scripts. */
 
-import { CommandFailure, LOOKUP_FLAGS, readFieldFlags } from '@muster/cli/command-line';
+import { CommandFailure, LOOKUP_FLAGS, readFieldFlags, skipWasmOptimization } from '@muster/cli/command-line';
 import type { InstanceFilter } from '@muster/contract';
 import { MusterError } from '@muster/sdk';
 import { getRules, send } from '@muster/sdk/admin';
@@ -33,6 +33,7 @@ async function printUrl({ args: [name = ''], flags }: Invocation): Promise<void>
   // Silence the SDK's warnings: this command reports errors itself.
   const logger = { info() {}, warn() {} };
   const registry = await openRegistry(flags, { ...scope, logger });
+  skipWasmOptimization();
   const { muster } = registry;
   const members = endpoints(registry);
   try {
