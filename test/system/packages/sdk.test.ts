@@ -10,6 +10,7 @@ import { promisify } from 'node:util';
 import { checkPackage } from '../../../apps/dev/src/release/pack.ts';
 import { NAMES } from '../../../apps/dev/src/release/published.ts';
 import { assertPrints, exampleCertificates, examplesOf } from '../../support/examples.ts';
+import { listLoaded } from '../../support/loaded.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { projectWith } from '../../support/npm.ts';
 import { packed } from '../../support/packed.ts';
@@ -209,6 +210,26 @@ describe('the SDK as a package', () => {
     const { stdout, stderr } = await runProgram('program.js', PROGRAM);
     assert.equal(stdout, `on-${process.versions.node}\n`);
     assert.equal(stderr, '');
+  });
+
+  test("loads neither the whole of undici nor Node's copy of it to discover a service", async () => {
+    const program = join(project, 'discovering.js');
+    writeFileSync(
+      program,
+      `import { connect } from '${NAMES.sdk}';
+      await using muster = connect();
+      console.log((await muster.services.discover('nobody')).instances.length);`,
+    );
+    const { stdout, files, builtins } = await listLoaded([program], {
+      MUSTER_ENDPOINTS: cluster.endpoints.join(),
+    });
+    assert.equal(stdout, '0\n');
+    assert.ok(files.some((url) => url.includes('/undici/lib/')));
+    assert.deepEqual(
+      files.filter((url) => /\/undici\/(index|lib\/(mock|cache|interceptor))/.test(url)),
+      [],
+    );
+    assert.ok(!builtins.includes('internal/deps/undici/undici'));
   });
 
   test('calls by name, with undici 7 and 8 installed beside it', async () => {

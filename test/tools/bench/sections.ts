@@ -94,6 +94,7 @@ export function listSections(checkout?: string): Section[] {
       heading: 'The proxy',
       commands: [{ args: ['proxy/main.ts', '--seconds=3'], quick: ['--rounds=1', '--seconds=1'] }],
     },
+    { name: 'starts', heading: 'Starting a command', commands: [{ args: ['starts/main.ts'] }] },
     {
       name: 'neighbours',
       heading: 'Neighbours',
