@@ -106,6 +106,16 @@ test('a write that etcd refuses does not count towards the cost', { skip: !etcd 
   await assert.rejects(connection.heartbeat(1), /a lease is unknown/);
 });
 
+test('a renewal that Muster refuses does not count towards the cost', { timeout: 60_000 }, async (t) => {
+  const cluster = await startCluster(musterProgram(), 1, firstPort);
+  const connection = connect(cluster.program, cluster.nodes[0] as Node);
+  t.after(() => connection.close());
+  t.after(() => cluster.close());
+
+  for (const operation of OPERATIONS) await connection[operation](1);
+  await assert.rejects(connection.renew(1), /a lease was not renewed/);
+});
+
 test('a quick run prints a section and its time, and leaves the page alone', {
   skip: !hasPeers,
 }, async () => {

@@ -1,9 +1,9 @@
 /**
  * `node test/tools/bench/cost/main.ts [--instances 20000] [--runs 3] [--wait 120] [--against musterd-VERSION.tgz]`
  *
- * Measures what the writes of a registry cost three members of the packed musterd: CPU time for each operation, memory with all
- * instances, and memory `--wait` seconds after the instances and their history have gone. etcd gets the same work, and so does the
- * release in `--against`. The programs take turns, each run has a new cluster, and the table has the medians. Linux only.
+ * Measures what the writes of a registry cost three members of the packed musterd: CPU time for each operation with 64 and with 2
+ * in flight, memory with all instances, and memory `--wait` seconds after the instances and their history have gone. etcd gets the same work,
+ * and so does the release in `--against`. The programs take turns, each run has a new cluster, and the table has the medians. Linux only.
  */
 import assert from 'node:assert/strict';
 import { resolve } from 'node:path';
@@ -24,6 +24,8 @@ const MEMBERS = 3;
 const START_MS = 3000;
 /** Each operation first runs on this share of other instances, so that its code is compiled. */
 const WARM_UP_SHARE = 1 / 4;
+/** A registry usually has few writes at a time, which share no sync and no message. They are slow, so fewer instances take part. */
+const LIGHT_LOAD = { inFlight: 2, share: 0.15 };
 
 const { values: flags } = parseArgs({
   options: {
@@ -41,10 +43,17 @@ assert(
 
 const ROWS = {
   register: 'CPU of all members for a registration',
+  renew: '- for a renewal on the WebSocket',
   heartbeat: '- for a heartbeat',
   update: '- for an update of an instance',
   deregister: '- for a deregistration',
   put: '- for a put',
+  'light register': 'CPU of all members for a registration, with 2 in flight',
+  'light renew': '- for a renewal on the WebSocket, with 2 in flight',
+  'light heartbeat': '- for a heartbeat, with 2 in flight',
+  'light update': '- for an update of an instance, with 2 in flight',
+  'light deregister': '- for a deregistration, with 2 in flight',
+  'light put': '- for a put, with 2 in flight',
   empty: 'Memory of an empty member, without pages of files',
   full: `- with ${instances.toLocaleString('en')} instances`,
   emptied: `- ${waitSeconds} s after they and their history have gone`,
@@ -57,11 +66,20 @@ async function measureWork(cluster: Cluster): Promise<Figures> {
   await sleep(START_MS);
   const figures = { empty: averageMemory(cluster) } as Figures;
 
-  for (const operation of OPERATIONS) await perform(cluster, operation, WARM_UP_SHARE * instances, instances);
+  for (const operation of OPERATIONS)
+    await perform(cluster, operation, WARM_UP_SHARE * instances, { first: instances });
   for (const operation of OPERATIONS) {
     figures[operation] = await perform(cluster, operation, instances);
     if (operation === 'register') figures.full = averageMemory(cluster);
   }
+
+  const { inFlight, share } = LIGHT_LOAD;
+  const count = Math.ceil(share * instances);
+  for (const operation of OPERATIONS)
+    figures[`light ${operation}`] = await perform(cluster, operation, count, {
+      first: 2 * instances,
+      inFlight,
+    });
 
   await compact(cluster);
   return figures;
@@ -89,7 +107,7 @@ async function measureRun(programs: readonly Program[]): Promise<Figures[]> {
 
 function formatRow(id: keyof Figures, results: readonly Figures[][]): string[] {
   const [own = 0, ...others] = results.map((ofProgram) => median(ofProgram.map((figures) => figures[id])));
-  const unit = OPERATIONS.some((operation) => operation === id) ? 'µs' : 'MiB';
+  const unit = OPERATIONS.some((operation) => id.endsWith(operation)) ? 'µs' : 'MiB';
   const format = (value: number): string => `${value.toFixed(0)} ${unit}`;
   return [ROWS[id], format(own), ...others.flatMap((other) => [format(other), formatRatio(own, other)])];
 }

@@ -13,7 +13,6 @@ import {
 } from '../servers.ts';
 import { connect, type Operation } from './operations.ts';
 
-const CONNECTIONS = 64;
 /** Members flush and record after their last answer. What they do in this time counts as well. */
 const AFTERMATH_MS = 2000;
 
@@ -23,15 +22,22 @@ export async function installMusterd(tarball: string): Promise<Program> {
   return { ...musterProgram(musterd), args: [musterd, 'server', '--log-level=error'] };
 }
 
-/** Runs an operation at the leader for the numbers from `first` on. Resolves with the CPU time of all members for one, in µs. */
+type Load = {
+  /** The number of the first instance or key. Default: 0. */
+  readonly first?: number;
+  /** The number of connections, each of which has one operation in flight. Default: 64. */
+  readonly inFlight?: number;
+};
+
+/** Runs an operation `count` times at the leader. Resolves with the CPU time of all members for one, in µs. */
 export async function perform(
   cluster: Cluster,
   operation: Operation,
   count: number,
-  first = 0,
+  { first = 0, inFlight = 64 }: Load = {},
 ): Promise<number> {
   const leader = await leaderOf(cluster);
-  const connections = Array.from({ length: CONNECTIONS }, () => connect(cluster.program, leader));
+  const connections = Array.from({ length: inFlight }, () => connect(cluster.program, leader));
   const sumCpuSeconds = () => cluster.nodes.reduce((sum, { pid }) => sum + cpuSeconds(pid), 0);
   const before = sumCpuSeconds();
 
