@@ -27,11 +27,11 @@ export function connectHttp2(
   { host, port, tls, lookup }: Http2Endpoint,
   timeoutMs: number,
 ): ClientConnection {
-  const buffer = (input ??= takeBuffer(ROOM_BYTES));
+  input ??= takeBuffer(ROOM_BYTES);
   const onread: OnReadOpts = {
-    buffer,
-    callback(length) {
-      lend(() => connection.read(buffer.subarray(0, length)));
+    buffer: input,
+    callback(length, { buffer, byteOffset }) {
+      lend(() => connection.read(Buffer.from(buffer, byteOffset, length)));
       return true;
     },
   };
