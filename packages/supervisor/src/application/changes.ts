@@ -60,7 +60,10 @@ export class Changes {
       return false;
     }
 
-    reader.watch(replica.instance, isUnderWay || this.#hasPredecessor(replica));
+    const predecessors = this.#listPredecessors(replica);
+    // A first program may begin to work only while its successor starts. It is then all that there is to fall back on.
+    for (const { instance } of predecessors) reader.noteStart(instance);
+    reader.watch(replica.instance, isUnderWay || predecessors.length > 0);
     if (this.#isReserved(key)) change?.yield();
     if (this.#isReserved(key) || this.isChanging(key)) return false;
 
@@ -78,8 +81,8 @@ export class Changes {
   }
 
   /** A change that was handed over has ended before its old instance. */
-  #hasPredecessor(replica: Replica): boolean {
-    return this.#replicas.all.some(
+  #listPredecessors(replica: Replica): Replica[] {
+    return this.#replicas.all.filter(
       (other) => other !== replica && other.reader === replica.reader && !other.instance.hasEnded,
     );
   }

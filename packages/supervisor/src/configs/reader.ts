@@ -163,6 +163,16 @@ export class ReplicaReader {
       this.#blame(this.#choice.listSuspects(values), { state: 'failed', reason: describeHarm(instance) });
   }
 
+  /** Remembers that the instance has started with the working values, once it works. */
+  noteStart(instance: SupervisedInstance): void {
+    const { delivery, launchValues } = instance;
+    const works = instance.hasBeenReadyFor(DEADLINES.restart.minReadyMs);
+    const isLaunch = [launchValues, this.history.working].every((known) =>
+      haveSameTexts(known, delivery.values),
+    );
+    if (works && isLaunch && !delivery.isUnproven) this.history.noteStart();
+  }
+
   /** Learns from the replica's present instance, and tells the registry. While `isChanging`, the change decides whether the values work. */
   watch(instance: SupervisedInstance, isChanging: boolean): void {
     if (!this.#takesPart) return;
@@ -300,10 +310,7 @@ export class ReplicaReader {
   #confirm(instance: SupervisedInstance): void {
     const { delivery } = instance;
     const works = instance.hasBeenReadyFor(DEADLINES.restart.minReadyMs);
-    const isLaunch = [instance.launchValues, this.history.working].every((known) =>
-      haveSameTexts(known, delivery.values),
-    );
-    if (works && isLaunch && !delivery.isUnproven) this.history.noteStart();
+    this.noteStart(instance);
 
     const values = delivery.values.map((value, index) => {
       const wanted = this.#entries[index]?.wanted;

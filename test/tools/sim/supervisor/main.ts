@@ -33,6 +33,8 @@ for (let seed = from; seed < from + seeds; seed++) {
 
   console.log(timeline.join('\n'));
   console.log(`seed ${seed}: ${violation.invariant}: ${violation.text}. ${PROMISES[violation.invariant]}`);
-  process.exit(1);
+  // `process.exit` would cut off a long timeline in a pipe.
+  process.exitCode = 1;
+  break;
 }
-console.log(`${seeds} seeds from ${from} pass, with ${total} programs`);
+if (!process.exitCode) console.log(`${seeds} seeds from ${from} pass, with ${total} programs`);

@@ -20,6 +20,8 @@ const FAILED_SEEDS = [
   2_310_680,
   // A restart that was tried again as a canary kept a replica of its first attempt.
   5_536,
+  // A first program that began to work while its successor started left no fallback in the cache.
+  1_062,
 ];
 
 test(`the supervisor keeps its promises in ${SEEDS} simulated applications`, async () => {
