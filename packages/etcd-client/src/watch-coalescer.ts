@@ -1,4 +1,4 @@
-/** Lets equal watches share one watch at the server (docs/internals/decisions/0017-the-gateway-stays-with-one-member.md). */
+/** Lets equal watches share one watch at the server (packages/etcd-client/DESIGN.md). */
 import { createHash } from 'node:crypto';
 import type { BudgetShare, MemoryBudget } from '@muster/admission';
 import { EMPTY_BYTES } from '@muster/base';

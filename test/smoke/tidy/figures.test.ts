@@ -61,17 +61,14 @@ test("a measurement replaces only its section's tables, and all of them", () => 
   assert.throws(() => replaceTables(page, 'Configurations', tables.slice(1)), /has 3 tables, and got 2/);
 });
 
-test('long sections run on request, and that of the checksums needs a checkout', () => {
-  const choose = (names?: string[], checkout?: string): string[] =>
-    chooseSections(names, checkout).map(({ name }) => name);
+test('long sections run on request', () => {
+  const choose = (names?: string[]): string[] => chooseSections(names).map(({ name }) => name);
   const left = listSections().filter(({ name }) => !choose().includes(name));
   assert.deepEqual(
     left.map(({ name }) => name),
-    ['large-fleet', 'checksums', 'verdicts', 'huge-store'],
+    ['large-fleet', 'verdicts', 'huge-store'],
   );
-  assert.ok(choose(undefined, 'other').includes('checksums'));
   assert.deepEqual(choose(['huge-store']), ['huge-store']);
-  assert.throws(() => choose(['checksums']), /needs --against/);
   assert.throws(() => choose(['stroe']), /no section stroe/);
 });
 

@@ -1,15 +1,19 @@
-/** Checks docs/internals/architecture.md against the tree, and each of its tables of steps against what V8 sees this process run. */
+/** Checks the architecture and the packages' design pages against the tree, and each of their tables of steps against what V8 sees this process run. */
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { Session } from 'node:inspector/promises';
 import { after, type TestContext, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import type { InterceptorParts } from '../../../packages/daemon/src/interceptors.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { freePorts } from '../../support/ports.ts';
 
 const ROOT = new URL('../../..', import.meta.url);
-const PAGE = readFileSync(new URL('docs/internals/architecture.md', ROOT), 'utf8');
+const DESIGNS = globSync('{packages,apps}/*/DESIGN.md', { cwd: fileURLToPath(ROOT) });
+const PAGE = ['docs/internals/architecture.md', ...DESIGNS]
+  .map((path) => readFileSync(new URL(path, ROOT), 'utf8'))
+  .join('\n');
 const SECTIONS = PAGE.split(/^## /m);
 
 const inspector = new Session();
@@ -187,7 +191,7 @@ const PATHS: Record<string, (t: TestContext) => Action | Promise<Action>> = {
 };
 
 async function assertPath(heading: string, act: Action): Promise<void> {
-  const section = SECTIONS.find((text) => text.startsWith(`${heading}\n`)) ?? '';
+  const section = SECTIONS.filter((text) => text.startsWith(`${heading}\n`)).join('');
   const steps = [...section.matchAll(/^\| `(\S+)` \| (?:`(\S+)` )?\|/gm)];
   assert.notEqual(steps.length, 0, `the page has no table under ${heading}`);
 

@@ -1,14 +1,13 @@
 /**
- * `npm run bench -- [--only section[,section]] [--against checkout] [--quick]`
+ * `npm run bench -- [--only section[,section]] [--quick]`
  *
  * Measures the sections of `docs/benchmarks.md` in turn, and writes each into the page and the README as soon as it is measured. It needs
- * an idle machine. `--against` adds the section `checksums`. `--quick` only shows that everything runs, and writes nothing.
+ * an idle machine. `--quick` only shows that everything runs, and writes nothing.
  * A section that fails keeps its figures, and the command goes on and exits with 1.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { parseArgs } from 'node:util';
 import { atExit } from '../../support/at-exit.ts';
@@ -19,7 +18,7 @@ import { type Command, chooseSections, type Section } from './sections.ts';
 import { describeSetup } from './setup.ts';
 
 const { values: flags } = parseArgs({
-  options: { only: { type: 'string' }, against: { type: 'string' }, quick: { type: 'boolean' } },
+  options: { only: { type: 'string' }, quick: { type: 'boolean' } },
 });
 
 /** Each benchmark has a process of its own, so none inherits another's heap or compiled code. */
@@ -49,7 +48,7 @@ async function measureSection(section: Section, programs: string, setup: string)
   updateReadme();
 }
 
-const sections = chooseSections(flags.only?.split(','), flags.against && resolve(flags.against));
+const sections = chooseSections(flags.only?.split(','));
 const programs = await findPrograms();
 const setup = describeSetup();
 console.log(setup);

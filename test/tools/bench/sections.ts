@@ -26,8 +26,7 @@ const NEIGHBOURS = [
 
 const runStages = (...args: string[]): Command[] => [{ args: ['stages/main.ts', ...args] }];
 
-/** `checkout` is the installed release that has no checksums. */
-export function listSections(checkout?: string): Section[] {
+export function listSections(): Section[] {
   return [
     {
       name: 'registry',
@@ -55,12 +54,6 @@ export function listSections(checkout?: string): Section[] {
       name: 'store',
       heading: 'The store',
       commands: runStages('put and range', 'gRPC', 'watch', 'many keys', 'three nodes', 'write latency'),
-    },
-    {
-      name: 'checksums',
-      heading: 'Checksums',
-      commands: runStages('stored records', `--against=${checkout}`),
-      isOnRequest: checkout === undefined,
     },
     {
       name: 'configs',
@@ -116,10 +109,9 @@ export function listSections(checkout?: string): Section[] {
 }
 
 /** Returns the named sections, or without names those of a usual run. */
-export function chooseSections(names: readonly string[] | undefined, checkout?: string): Section[] {
-  const sections = listSections(checkout);
+export function chooseSections(names: readonly string[] | undefined): Section[] {
+  const sections = listSections();
   if (!names) return sections.filter(({ isOnRequest }) => !isOnRequest);
-  if (names.includes('checksums') && !checkout) throw new Error('the section checksums needs --against');
 
   return names.map((name) => {
     const section = sections.find((section) => section.name === name);

@@ -1,4 +1,4 @@
-/** The keys that `musterd cert revoke` has revoked (docs/internals/decisions/0030-a-library-writes-certificates.md). */
+/** The keys that `musterd cert revoke` has revoked (apps/server/DESIGN.md). */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';

@@ -1,7 +1,7 @@
 /**
  * Among many callers, each caller has hardly any requests in flight, so its own counts say nothing about an instance's load. While
  * requests queue at the instances, a caller therefore asks a few instances for their load before each call.
- * docs/internals/decisions/0055-load-probes.md explains the design.
+ * packages/calls/DESIGN.md explains the design.
  */
 import type { Chance } from '@muster/base';
 import { isServing } from '@muster/services';

@@ -1,4 +1,4 @@
-/** The recorded events: their keys, and a copy of them in memory. docs/internals/decisions/0057-events.md explains the design. */
+/** The recorded events: their keys, and a copy of them in memory. packages/registry/DESIGN.md explains the design. */
 import { orElse, type Steps, sortInSteps, toSpan, utf8, utf8Text, waitAtMost } from '@muster/base';
 import { formatEpoch, KvError, type RegistryEvent } from '@muster/contract';
 import type { KeyValue, RequestOp, WatchBatch } from '@muster/kv';

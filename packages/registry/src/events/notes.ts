@@ -1,6 +1,6 @@
 /**
  * Stores the events that no change of a key shows, such as the read of a secret. The server that sees one writes it as a note, which is
- * a key of its own. docs/internals/decisions/0057-events.md explains the design.
+ * a key of its own. packages/registry/DESIGN.md explains the design.
  */
 import { setRecent, sleep, utf8, waitAtMost } from '@muster/base';
 import { ifAbsent, type RegistryEvent } from '@muster/contract';

@@ -1,6 +1,6 @@
 /**
  * Learns from the network what the store does not say, on behalf of clients that cannot: which expired instances still run,
- * and which addresses a host name has. docs/internals/decisions/0042-adapters-answer-from-the-last-known-state.md explains the design.
+ * and which addresses a host name has. packages/registry/DESIGN.md explains the design.
  */
 import { getScheduler } from '@muster/admission';
 import { type Steps, waitAtMost } from '@muster/base';

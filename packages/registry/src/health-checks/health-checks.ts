@@ -1,4 +1,4 @@
-/** The health checks that the registry runs. docs/internals/decisions/0041-one-elected-prober.md explains the design. */
+/** The health checks that the registry runs. packages/registry/DESIGN.md explains the design. */
 
 import { onAbort, waitAtMost } from '@muster/base';
 import type { Compare } from '@muster/kv';

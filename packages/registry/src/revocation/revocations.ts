@@ -1,4 +1,4 @@
-/** Ends the calls to what a revoked login has registered (docs/internals/decisions/0070-revocation-ends-calls.md). */
+/** Ends the calls to what a revoked login has registered (packages/registry/DESIGN.md). */
 import { hash } from 'node:crypto';
 import { Limiter } from '@muster/admission';
 import { EMPTY_BYTES, setRecent, sleep, utf8, utf8Text } from '@muster/base';

@@ -1,4 +1,4 @@
-/** Encrypts and decrypts secrets with a key that all servers have. docs/internals/decisions/0080-encrypted-secrets.md explains the design. */
+/** Encrypts and decrypts secrets with a key that all servers have. packages/configs/DESIGN.md explains the design. */
 import { utf8, utf8Text } from '@muster/base';
 import { CONFIG_STORE_PREFIX, ifModRevision, isRefusal, KvError } from '@muster/contract';
 import { findKeyId, Keyring } from '@muster/store-access/keyring';
