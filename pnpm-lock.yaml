@@ -251,7 +251,7 @@ importers:
         specifier: ^1.1.1
         version: 1.1.1
       undici:
-        specifier: ^8.14.1
+        specifier: 8.14.1
         version: 8.14.1
     devDependencies:
       '@types/node':
@@ -414,7 +414,7 @@ importers:
         specifier: workspace:*
         version: link:../services
       undici:
-        specifier: ^8.14.1
+        specifier: 8.14.1
         version: 8.14.1
 
   packages/configs:
@@ -809,7 +809,7 @@ importers:
         specifier: workspace:*
         version: link:../services
       undici:
-        specifier: ^8.14.1
+        specifier: 8.14.1
         version: 8.14.1
 
   packages/raft:
@@ -876,7 +876,7 @@ importers:
         specifier: workspace:*
         version: link:../services
       undici:
-        specifier: ^8.14.1
+        specifier: 8.14.1
         version: 8.14.1
     devDependencies:
       '@opentelemetry/api':
@@ -1013,7 +1013,7 @@ importers:
         specifier: ^1.66.1
         version: 1.66.1
       undici:
-        specifier: ^8.14.1
+        specifier: 8.14.1
         version: 8.14.1
       ws:
         specifier: ^8.23.4

@@ -1,6 +1,7 @@
 /**
  * Import undici's values from this folder. Its main file would also load mocks, caches and proxies, which takes twice as long as
  * Node's own start. And Bun replaces the bare name `undici` with a module of its own, whose dispatchers lack their methods.
+ * The paths of these files are no public interface, so the manifests name one exact version of undici.
  */
 import methods from 'undici/lib/api/index.js';
 import Dispatcher from 'undici/lib/dispatcher/dispatcher.js';
