@@ -33,11 +33,17 @@ function watchTests(): void {
   });
   timer.unref();
   let count = 0;
+  let running = 0;
   beforeEach(({ fullName, signal }) => {
     const id = count++;
     timer.postMessage({ id, name: fullName });
+    // A test may wait for nothing but a timer that does not keep the process alive.
+    if (running++ === 0) timer.ref();
     // The signal aborts however the test ends.
-    signal.addEventListener('abort', () => timer.postMessage({ id }));
+    signal.addEventListener('abort', () => {
+      timer.postMessage({ id });
+      if (--running === 0) timer.unref();
+    });
   });
 }
 
