@@ -144,13 +144,14 @@ function openRegistry(runtime: Runtime, options: AssemblyOptions) {
   const findUser = findCurrentUser.bind(undefined, options);
   const identify = createAuthorFinder(options);
   const registrants = createRegistrants(role, identities, findUser);
-  const expectCallers = () => {
+  /** The callers and the readers of a server that has left are about to connect to the others. */
+  const expectClients = (): void => {
     registry.observers.expectCallers();
     configs.expectReaders();
   };
   const gateways = new Gateways(
     { ...runtime, api: ownApi ?? store },
-    { send: createGatewayClient(), expectCallers },
+    { send: createGatewayClient(), expectCallers: expectClients },
   );
 
   const parts = {
@@ -201,7 +202,7 @@ function openRegistry(runtime: Runtime, options: AssemblyOptions) {
   });
 
   const leave = startOwnWork(runtime, options, { registry, configs, gateways, registrants });
-  return { apis, registry, configs, gateways, leave };
+  return { apis, registry, configs, gateways, expectClients, leave };
 }
 
 /**
@@ -214,7 +215,7 @@ export async function assembleServer(runtime: Runtime, options: AssemblyOptions)
   const staticFiles = await openStaticFiles(options.dashboardDir, options.proxyPort);
   const originPolicy = new OriginPolicy({ ...policy.pages, memberUrls, requiresLogin }, refusals);
   const rate = await openRatePolicy({ ...runtime, ...options, ...policy.rate });
-  const { apis, registry, configs, gateways, leave } = openRegistry(runtime, options);
+  const { apis, registry, configs, gateways, expectClients, leave } = openRegistry(runtime, options);
   const concurrency = options.createConcurrency(apis.locks);
   const shared = { ...runtime, ...options, api: apis.http, concurrency, registry, configs, rate };
   const v1 = createV1(shared);
@@ -241,6 +242,7 @@ export async function assembleServer(runtime: Runtime, options: AssemblyOptions)
     connectionLimiter,
     failReadiness,
     serveAdapters,
+    expectClients,
     leave,
   };
 }

@@ -88,7 +88,8 @@ export async function serveClients(startup: Startup, opened: OpenMember, ports: 
     isReady = false;
     assembly.failReadiness();
   };
-  return { registry, gateway, v1, port, adapters, failReadiness, leave: assembly.leave };
+  const { expectClients, leave } = assembly;
+  return { registry, gateway, v1, port, adapters, failReadiness, expectClients, leave };
 }
 
 function openIdentities({ config, runtime, undo }: Startup, { member, api: local }: OpenMember): Identities {

@@ -48,7 +48,7 @@ async function open(options: StartupOptions, undo: Startup['undo']) {
   const opened = await openMember(startup, data, {
     answerGateway: async (question) => (mayReport ? served?.v1.answerMember(question) : undefined),
     onTick: monitorStalls(config.stallWarningMs, logger, metrics.registry),
-    onPeerRemoved: () => served?.registry.observers.expectCallers(),
+    onPeerRemoved: () => served?.expectClients(),
   });
   const { member, transport, corruption } = opened;
   addMemberMetrics(startup, data, opened);
