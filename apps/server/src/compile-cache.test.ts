@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { chmodSync, chownSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../../../test/support/at-exit.ts';
@@ -17,6 +17,12 @@ test('compiled code is never read from a folder that came from elsewhere', () =>
   const { HOME } = process.env;
   process.env.HOME = '';
   assert.equal(codeCache({}), undefined);
+  process.env.HOME = temporaryDirectory('home');
+  assert.equal(codeCache({}), undefined);
+  writeFileSync(join(process.env.HOME, '.profile'), '');
+  assert.equal(codeCache({ NODE_DISABLE_COMPILE_CACHE: '1' }), undefined);
+  assert.deepEqual(readdirSync(process.env.HOME), ['.profile']);
+  assert.equal(codeCache({}), join(process.env.HOME, '.cache/muster/code'));
   process.env.HOME = HOME;
   writeFileSync(join(own, 'file'), '');
   assert.equal(codeCache({ XDG_CACHE_HOME: join(own, 'file') }), undefined);

@@ -1,4 +1,4 @@
-import { mkdirSync, statSync } from 'node:fs';
+import { mkdirSync, readdirSync, statSync } from 'node:fs';
 import nodeModule from 'node:module';
 import { homedir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
@@ -10,6 +10,7 @@ const WRITABLE_BY_OTHERS = 0o022;
  * code as this user, so it is never inside a data directory or a project, which may come from elsewhere.
  */
 export function codeCache({ NODE_COMPILE_CACHE: named, ...env } = process.env): string | undefined {
+  if (env.NODE_DISABLE_COMPILE_CACHE) return undefined;
   if (named) return named;
   // Prefer systemd's directory, because a service may have no home.
   const [ofService = ''] = (env.CACHE_DIRECTORY ?? '').split(':');
@@ -24,9 +25,10 @@ export function useCompileCache(): void {
   if (directory !== undefined) nodeModule.enableCompileCache?.(directory);
 }
 
+/** An empty home counts as none. That of a member's user is the data directory, which must stay empty for a restore. */
 function home(): string {
   try {
-    return homedir();
+    return readdirSync(homedir()).some((name) => name !== 'lost+found') ? homedir() : '';
   } catch {
     return '';
   }
