@@ -154,6 +154,15 @@ describe('the offer', () => {
     assert.equal(scene.progress.outcome?.readers.silent, 1);
   });
 
+  test('a connected reader that has let the offer pass may still answer for the promoted value', () => {
+    const scene = new Scene([makeReader('orders-0', { proposed: 'pending' })]);
+    assert.equal(scene.run(), PATIENCE_MS.silent);
+
+    scene.close('pending');
+    assert.equal(scene.run(), PATIENCE_MS.urgent);
+    assert.equal(scene.progress.outcome?.readers.behind, 1);
+  });
+
   test('a server that does not report holds a change for a while, and stays in its outcome', () => {
     const scene = new Scene([], { now: true });
     scene.gaps = { unknown: ['member m2'], isReconnecting: false };

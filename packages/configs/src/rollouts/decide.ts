@@ -101,6 +101,7 @@ function isWaiting(situation: Situation): boolean {
   const { waits, timing } = situation;
   if (waits.readers.some(({ kind }) => kind === 'busy')) return true;
   if (waits.readers.some(({ kind }) => kind === 'slow') && !isOutOfTime(timing)) return true;
+  if (isPromotionOnItsWay(situation)) return true;
 
   // In a large fleet, some reader has always just started.
   const patienceMs = choosePatienceMs(situation);
@@ -108,6 +109,12 @@ function isWaiting(situation: Situation): boolean {
   if (isOverdue) return false;
 
   return [...timing.silentSinceMs.values()].some((sinceMs) => timing.nowMs - sinceMs < patienceMs);
+}
+
+/** A connected reader that has let the offer pass may still answer for the promoted value, once that has reached it. */
+function isPromotionOnItsWay({ progress, waits, timing }: Situation): boolean {
+  const isFresh = progress.state === 'promoted' && timing.nowMs - timing.waitingSinceMs < PATIENCE_MS.urgent;
+  return isFresh && waits.readers.some(({ reader }) => reader.presence === 'connected');
 }
 
 function choosePatienceMs({ progress, readerList }: Situation): number {

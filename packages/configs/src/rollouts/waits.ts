@@ -12,7 +12,7 @@ import { TRIAL_LEASE_MS } from '../readers/trial-leases.ts';
 export const PATIENCE_MS = {
   /** A silent reader or server is waited for this long, which lets a reader find another server. */
   silent: SILENCE_MS,
-  /** A change with `now` waits no longer than this for the remaining answers to its offer, once a reader has accepted it. */
+  /** A change with `now` waits no longer than this for the remaining answers to its offer, once a reader has accepted it. It is enough for a round trip. */
   urgent: 2000,
   /** A trial reader whose connection has broken, although no server is away, has crashed unless it returns within this time. */
   crashed: 3000,
