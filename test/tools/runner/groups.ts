@@ -7,7 +7,7 @@ import { basename, dirname, join, matchesGlob } from 'node:path';
 
 const ENTRIES = 'node_modules/.cache/muster-test-groups';
 
-/** The folders of each process. The longest processes start first. */
+/** The folders of each process. The shortest processes start last. */
 const GROUPS: Readonly<Record<string, readonly string[]>> = {
   server: ['packages/{disk,etcd,etcd-client,http-server,http2,peer,process}', 'apps/server'],
   store: ['packages/{admission,base,contract,kv,member,raft}', 'test/suites', 'test/tools/sim/*.ts'],
@@ -28,7 +28,7 @@ export function groupFiles(files: readonly string[]): string[] {
   mkdirSync(ENTRIES, { recursive: true });
   const suites = JSON.stringify(new URL('./suites.ts', import.meta.url));
   const members = Map.groupBy(files, findGroup);
-  return [...Object.keys(GROUPS), REST]
+  return [REST, ...Object.keys(GROUPS)]
     .filter((name) => members.has(name))
     .map((name) => {
       const entry = join(ENTRIES, `${name}.mjs`);

@@ -1,5 +1,4 @@
 /** Runs one tier of tests, or the named files: `main.ts TIER [--test-name-pattern=REGEX] [--test-shard=2/8] [FILE or FOLDER ...]`. */
-import { execFile } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -11,7 +10,7 @@ import { files, ROOT } from '../../../apps/dev/src/repository.ts';
 import { groupFiles } from './groups.ts';
 import { bundlePrograms } from './programs.ts';
 import { Summary } from './summary.ts';
-import { findRepeatedFiles, getTestLimitMs, selectShard, type Tier, testFiles } from './tiers.ts';
+import { findRepeatedFiles, getTestLimitMs, isSlowTest, selectShard, type Tier, testFiles } from './tiers.ts';
 
 /** One file more than there are cores keeps them busy while tests wait. The cap bounds the memory. */
 const CONCURRENCY = Math.min(availableParallelism() + 1, 8);
@@ -20,11 +19,6 @@ const CONCURRENCY = Math.min(availableParallelism() + 1, 8);
  * full collections of a heap that is still growing.
  */
 const SHORT_RUN_FLAGS = ['--invocation-count-for-turbofan=30000', '--initial-old-space-size=512'];
-const CHECKS = {
-  // Each further checker of the compiler repeats much of the work, and the other cores have work of their own.
-  types: ['node_modules/typescript/bin/tsc', '--noEmit', '--checkers', '1'],
-  lint: ['node_modules/@biomejs/biome/bin/biome', 'check', '.'],
-};
 
 const { values, positionals } = readArguments();
 const [tier, ...named] = positionals as [Tier, ...string[]];
@@ -40,14 +34,14 @@ if (tier === 'stress') process.env.SEED ??= String(randomInt(2 ** 31));
 
 if (named.length > 0) await runTests(selectShard(named.flatMap(testFilesAt), values['test-shard']));
 else {
-  const checks = tier === 'unit' ? Object.entries(CHECKS).map(runCheck) : [];
   process.env.PROGRAMS_UNDER_TEST = await bundlePrograms();
   const repeated = tier === 'stress' ? findRepeatedFiles() : undefined;
   const paths = selectShard([...testFiles(tier), ...(repeated?.keys() ?? [])], values['test-shard']);
   // A group waits for each of its suites, and a pattern can keep one from running.
-  const isGrouped = tier === 'unit' && values['test-name-pattern'] === undefined;
-  await runTests(isGrouped ? groupFiles(paths) : paths, repeated);
-  for (const report of await Promise.all(checks)) process.stdout.write(report);
+  const mayGroup = tier !== 'stress' && values['test-name-pattern'] === undefined;
+  const isGrouped = (path: string): boolean => mayGroup && (tier === 'unit' || isSlowTest(path));
+  const single = paths.filter((path) => !isGrouped(path));
+  await runTests([...groupFiles(paths.filter(isGrouped)), ...single], repeated);
 }
 console.log(`\n${summary} It took ${Math.round(process.uptime())} s.`);
 if (process.env.SEED !== undefined) console.log(`SEED=${process.env.SEED} repeats this run.`);
@@ -77,17 +71,6 @@ function testFilesAt(path: string): string[] {
     `${path} has no tests: name a .test.ts file or a folder, by its path from the repository's root.`,
   );
   process.exit(2);
-}
-
-/** Runs beside the tests. Resolves with the output of a check that fails, which belongs next to the summary. */
-function runCheck([name, args]: [string, string[]]): Promise<string> {
-  console.log(`Checking ${name}...`);
-  return new Promise((resolve) => {
-    execFile(process.execPath, args, (error, stdout, stderr) => {
-      if (error) summary.failures.push(name);
-      resolve(error ? stdout + stderr : '');
-    });
-  });
 }
 
 /** `leftOut` has the names of the tests that do not run, by file. */

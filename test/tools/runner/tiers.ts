@@ -1,4 +1,4 @@
-/** A test's folder decides its tier. docs/internals/testing.md says what each tier may need. */
+/** A test's path decides its tier. docs/internals/testing.md says what each tier may need. */
 import { dirname, join } from 'node:path';
 import { files, read } from '../../../apps/dev/src/repository.ts';
 import { findRepeatedCases } from './stress-cases.ts';
@@ -6,7 +6,13 @@ import { findRepeatedCases } from './stress-cases.ts';
 const TIERS = ['unit', 'system', 'interop', 'stress'] as const;
 export type Tier = (typeof TIERS)[number];
 
-const getTier = (file: string): Tier => TIERS.find((tier) => file.startsWith(`test/${tier}/`)) ?? 'unit';
+/** A slow test lies beside the code that it tests, and runs in the system tier. */
+export const isSlowTest = (file: string): boolean => file.endsWith('.slow.test.ts');
+
+function getTier(file: string): Tier {
+  if (isSlowTest(file)) return 'system';
+  return TIERS.find((tier) => file.startsWith(`test/${tier}/`)) ?? 'unit';
+}
 
 /** These limits only end a test that hangs, so they are generous enough for a busy machine. */
 const LIMIT_MINUTES: Readonly<Record<Tier, number>> = {

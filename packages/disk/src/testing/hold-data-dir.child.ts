@@ -1,4 +1,4 @@
-/** Child process of data-dir.test.ts: takes the lock and keeps it until it is killed. */
+/** Child process of data-dir.slow.test.ts: takes the lock and keeps it until it is killed. */
 import { openDataDir } from '../data-dir/data-dir.ts';
 
 await openDataDir(process.argv[2] as string);
