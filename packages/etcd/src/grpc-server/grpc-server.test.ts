@@ -476,7 +476,7 @@ describe('keepalive', () => {
     const clock = new ManualClock();
     const rig = await startGrpc({ clock, limits: { keepAlivePingMs: 1000, keepAliveTimeoutMs: 100 } });
     await exchange(rig.session, PUT, put('a'));
-    const closed = once(rig.session, 'close');
+    const closed = new Promise((resolve) => rig.session.once('close', resolve)); // it may be reset first, and `once` rejects on an error
     clock.advance(1000);
     clock.advance(100); // in the same event-loop iteration: no acknowledgement can have come
     await closed;
