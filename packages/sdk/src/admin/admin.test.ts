@@ -7,7 +7,7 @@ import { tokenApi } from '../../../gateway/test/token-api.ts';
 import { serveV1, type TestServer } from '../../../gateway/test/v1-harness.ts';
 import { createWatchClient } from '../modular/watch-client.ts';
 import { connect } from '../node/connect.ts';
-import { deregisterInstance, listEvents, overrideInstance, send } from './index.ts';
+import { configs, deregisterInstance, listEvents, overrideInstance, send } from './index.ts';
 
 let server: TestServer;
 before(async () => {
@@ -57,7 +57,7 @@ test("a request carries the client's token, and another after a refusal", async 
 test('a read is repeated after a broken connection, but neither a write nor a call with retry: false', async (t) => {
   let requests = 0;
   const flaky = createServer((request, response) =>
-    ++requests % 2 === 1 ? request.socket.destroy() : response.end(),
+    ++requests % 2 === 1 ? request.socket.destroy() : response.writeHead(204).end(),
   );
   await once(flaky.listen(0, '127.0.0.1'), 'listening');
   t.after(() => flaky.close());
@@ -74,3 +74,19 @@ test('a read is repeated after a broken connection, but neither a write nor a ca
   await assert.rejects(send(client, deregisterInstance({ service: 's', id: 'a' })), { ambiguous: true });
   assert.equal(requests, 1);
 });
+
+for (const [type, body] of [
+  ['text/html', '<html>hi</html>'],
+  ['text/plain', 'OK'],
+  ['text/plain', ''],
+] as const)
+  test(`another server's ${type} "${body}" is neither a value nor a success`, async (t) => {
+    const other = createServer((_request, response) => response.setHeader('content-type', type).end(body));
+    await once(other.listen(0, '127.0.0.1'), 'listening');
+    t.after(() => other.close());
+    await using client = connect({ endpoints: toUrl(other.address() as AddressInfo) });
+    const refusal = { code: 'BAD_RESPONSE', message: /not as a member/ };
+    await assert.rejects(send(client, configs.get({ name: 'orders' })), refusal);
+    await assert.rejects(send(client, listEvents()), refusal);
+    await assert.rejects(send(client, deregisterInstance({ service: 's', id: 'a' })), refusal);
+  });

@@ -5,7 +5,7 @@ import type { Client } from '../client.ts';
 import { durationMs } from '../core/duration.ts';
 import { MusterError } from '../core/errors.ts';
 import { checkOptions, omitUndefined } from '../core/options.ts';
-import { CALL_OPTIONS, type CallOptions, parseJsonBody } from '../transport/rest-client.ts';
+import { CALL_OPTIONS, type CallOptions, isJsonResponse, parseJsonBody } from '../transport/rest-client.ts';
 import type { HttpResponse } from '../transport/transport.ts';
 import { SOCKET_CONTEXTS } from '../watch/socket-context.ts';
 import type { ApiRequest, ApiResponse, Query } from './api-request.ts';
@@ -115,6 +115,6 @@ async function limit<T>(
 function readBody({ isText, isBytes }: ApiRequest, response: HttpResponse): unknown {
   if (isBytes) return response.body;
   if (isText && response.status !== 304) return utf8Text(response.body);
-  const isJson = response.body.length > 0 && response.header('content-type')?.includes('json');
+  const isJson = response.body.length > 0 && isJsonResponse(response);
   return isJson ? parseJsonBody(response) : utf8Text(response.body) || undefined;
 }

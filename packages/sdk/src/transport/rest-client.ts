@@ -74,7 +74,7 @@ type CallSpec = {
   readonly hedgeDelayMs?: number | undefined;
   /** The codes of problems that are returned instead of thrown. A status would not do, since a proxy can send any. */
   readonly accept?: readonly MusterErrorCode[];
-  /** The response does not name a revision, by which a member is otherwise recognised. */
+  /** The response may name no revision, so a member is also recognised by the kind of its body. */
   readonly lacksRevision?: boolean;
   /** The call is neither hedged nor retried, because its caller repeats it or has no connection to spare. */
   readonly isSingleAttempt?: boolean;
@@ -337,10 +337,7 @@ export class RestClient {
     const { status } = response;
     const isOk = (status >= 200 && status < 300) || status === 304;
     const problem = isOk ? undefined : parseProblem(utf8Text(response.body));
-    // A stale endpoint or a wrong route may lead to a server that agrees to everything.
-    const isNotMember = isOk
-      ? !spec.lacksRevision && !response.header('x-store-revision')
-      : status === 404 && !problem?.code;
+    const isNotMember = isOk ? !isSuccessOfMember(spec, response) : status === 404 && !problem?.code;
     if (status >= 500 || isNotMember) endpoints.failed(endpoint);
     else endpoints.succeeded(endpoint);
     if (isOk ? !isNotMember : spec.accept?.includes(problem?.code as MusterErrorCode))
@@ -369,6 +366,20 @@ export class RestClient {
       throw markAmbiguous(new MusterError('CLOSED', text), inDoubt);
     }
   }
+}
+
+/** A stale endpoint or a wrong route may lead to a server that agrees to everything. */
+function isSuccessOfMember({ lacksRevision }: CallSpec, response: HttpResponse): boolean {
+  if (response.header('x-store-revision')) return true;
+  if (!lacksRevision) return false;
+
+  const hasNoContent = response.status === 204 || response.status === 304;
+  const isLayerText = Boolean(response.header('muster-config-version'));
+  return hasNoContent || isLayerText || isJsonResponse(response);
+}
+
+export function isJsonResponse(response: HttpResponse): boolean {
+  return response.header('content-type')?.includes('json') ?? false;
 }
 
 /** Resolves with the first attempt to finish, or with `undefined` after `waitMs` or when the call ends. */
