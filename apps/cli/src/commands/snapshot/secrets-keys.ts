@@ -32,7 +32,7 @@ export function checkKeyFile(needed: readonly string[], path: string): string[] 
   if (!keyring)
     return [
       `Warning: the backup's secrets need the key ${needed.join(', ')}, which no backup has. Start the member with --secrets-key-file.`,
-      'A single member has kept that file as secrets-key in its former data directory.',
+      'A single member has kept that file as secrets-key in its former data directory, and a project as .muster/secrets-key.',
     ];
 
   const { fits, text } = compareKeys(needed, keyring, path);
