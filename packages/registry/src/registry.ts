@@ -48,6 +48,7 @@ import { noProberWarning } from './writer/checks.ts';
 import type { InstanceWrite, Writer } from './writer/compare-and-set.ts';
 import { deregister, deregisterIfListed } from './writer/deregister.ts';
 import { noSuchInstance } from './writer/errors.ts';
+import { Gatherer } from './writer/gatherer.ts';
 import { heartbeat } from './writer/heartbeat.ts';
 import { loopbackWarning } from './writer/loopback-warning.ts';
 import { OverridePruner } from './writer/override-pruner.ts';
@@ -470,6 +471,7 @@ function buildWriter(
     audit: new Audit({ log, identify }),
     logins: registrants && { registrants, noteLogin: (...args) => revocations.noteLogin(...args) },
     pruner: new OverridePruner(context),
+    heartbeats: new Gatherer(context.clock),
     secretKeys,
   };
 }

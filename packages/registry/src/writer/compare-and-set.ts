@@ -18,6 +18,7 @@ import type { LoginOptions } from '../revocation/login-ids.ts';
 import type { SecretKeys } from '../secrets/secret-keys.ts';
 import { CAS_ATTEMPTS, type KeyRecord, type Precondition } from '../store/conditions.ts';
 import { conflict } from './errors.ts';
+import type { Gatherer } from './gatherer.ts';
 import type { OverridePruner } from './override-pruner.ts';
 
 /** What all changes of one server share. */
@@ -30,6 +31,8 @@ export type Writer = {
   /** It is absent where no server tells logins apart. */
   readonly logins: LoginOptions | undefined;
   readonly pruner: OverridePruner;
+  /** Gathers the heartbeats that wait for no round of Raft. */
+  readonly heartbeats: Gatherer;
   /** Encrypts the headers of checks. */
   readonly secretKeys: SecretKeys;
 };

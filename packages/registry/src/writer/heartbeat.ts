@@ -42,8 +42,9 @@ export async function heartbeat(change: InstanceWrite, beat: Heartbeat): Promise
  * Reads the instance's key linearizably, unless this member's own copy has been enough to renew its lease. A refusal must not
  * go by that copy. Nor must a report, which is dropped if the document has it already.
  */
-async function readAndRenew({ context, call }: InstanceWrite, read: RangeRequest) {
+async function readAndRenew({ context, writer, call }: InstanceWrite, read: RangeRequest) {
   if (read.keysOnly) {
+    await writer.heartbeats.join();
     const local = await context.api.range({ ...read, serializable: true }, call).catch(() => undefined);
     if (local?.renewedSeconds) return local;
   }
