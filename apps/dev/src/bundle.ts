@@ -75,6 +75,8 @@ export async function bundle(what: Bundle): Promise<string[]> {
   const external = new RegExp(`^(?:${['node:', ...dependencies.map((name) => `${name}(?:/|$)`)].join('|')})`);
   const { bundles } = await build({
     config: false,
+    // A bundle names its sources by their paths from here, and must be the same wherever it is built from.
+    cwd: ROOT,
     entry: { ...entries },
     outDir,
     tsconfig: `${ROOT}tsconfig.json`,
