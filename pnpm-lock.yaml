@@ -572,9 +572,6 @@ importers:
 
   packages/etcd-client:
     dependencies:
-      '@grpc/grpc-js':
-        specifier: ^1.14.7
-        version: 1.14.7
       '@muster/admission':
         specifier: workspace:*
         version: link:../admission
@@ -590,12 +587,19 @@ importers:
       '@muster/http-server':
         specifier: workspace:*
         version: link:../http-server
+      '@muster/http2':
+        specifier: workspace:*
+        version: link:../http2
       '@muster/kv':
         specifier: workspace:*
         version: link:../kv
       '@muster/process':
         specifier: workspace:*
         version: link:../process
+    devDependencies:
+      '@grpc/grpc-js':
+        specifier: ^1.14.7
+        version: 1.14.7
 
   packages/files:
     dependencies:

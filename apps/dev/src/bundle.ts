@@ -20,14 +20,11 @@ type Bundle = {
   readonly isProgram?: boolean;
 };
 
-/**
- * Leaves out the two modules that need protobufjs, which sketches-js does not even declare. It loads one only to encode a sketch, and
- * grpc-js the other only for channelz and reports of load. Muster uses none of these.
- */
+/** Leaves out the module with which sketches-js encodes a sketch. Muster does not, and it needs protobufjs, which is not even declared. */
 const omitProtobufjs = {
   name: 'omit-protobufjs',
   load: {
-    filter: { id: /sketches-js[\\/].*proto[\\/]compiled\.js$|@grpc[\\/]proto-loader[\\/]build[\\/]/ },
+    filter: { id: /sketches-js[\\/].*proto[\\/]compiled\.js$/ },
     handler: () => 'module.exports = {};',
   },
 };

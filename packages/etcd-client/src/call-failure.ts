@@ -1,13 +1,4 @@
-import type { ServiceError } from '@grpc/grpc-js';
-import { orElse } from '@muster/base';
-import {
-  DETAIL_METADATA,
-  DISK_FULL_PREFIX,
-  ERRORS,
-  type ErrorCode,
-  GrpcCode,
-  KvError,
-} from '@muster/contract';
+import { DISK_FULL_PREFIX, ERRORS, type ErrorCode, GrpcCode, KvError } from '@muster/contract';
 
 /** A member refuses a write with these texts before it proposes it. A backup without room has another text. */
 const DISK_REFUSALS: ReadonlySet<string> = new Set(
@@ -65,29 +56,8 @@ export const deadlineExceeded = (notSent = false) =>
 
 export const connectionDropped = () => new CallFailure(GrpcCode.UNAVAILABLE, 'Connection dropped');
 
-/** grpc-js uses these texts for calls that were never sent, or that the server refused without reading. */
-const NOT_SENT =
-  /^(No connection established|Name resolution failed|Stream refused by server|Channel closed before)/;
-/** grpc-js uses these texts when the connection ends during a call. */
-const BROKEN =
-  /^(Connection dropped|Received RST_STREAM|read E|write E|Call ended without|GOAWAY|No message received)/;
-
-/** etcd reports this as an unknown error if it loses its leader just before a write. The write is not in any log. */
-const PROPOSAL_DROPPED = 'raft proposal dropped';
-
-/** Classifies an error of grpc-js. */
-export function classifyFailure(error: ServiceError): CallFailure {
-  const text = error.details ?? error.message;
-  if (text === PROPOSAL_DROPPED) return new CallFailure(GrpcCode.UNAVAILABLE, text, true);
-  const notSent = error.code === GrpcCode.UNAVAILABLE && NOT_SENT.test(text);
-  const broken = notSent || BROKEN.test(text);
-  // A connection that ended between two frames is reported as internal or unknown by grpc-js.
-  const code = broken && error.code !== GrpcCode.CANCELLED ? GrpcCode.UNAVAILABLE : error.code;
-  const failure = new CallFailure(code, text, notSent);
-  const [detail] = error.metadata?.get(DETAIL_METADATA) ?? [];
-  if (detail !== undefined) failure.detail = orElse(() => decodeURIComponent(String(detail)), undefined);
-  return failure;
-}
+export const undecodable = (thrown: unknown) =>
+  new CallFailure(GrpcCode.INTERNAL, `the response cannot be decoded: ${(thrown as Error).message}`);
 
 /** The closest error for each gRPC code, used when a text is not in the error table. */
 const BY_CODE: readonly ErrorCode[] = [
@@ -110,8 +80,8 @@ const BY_CODE: readonly ErrorCode[] = [
   'INVALID_AUTH_TOKEN',
 ];
 
-/** grpc-js reports RESOURCE_EXHAUSTED with these texts when a response is lost, which is after the call has run. */
-const RESPONSE_LOST = /^(Bandwidth exhausted|Received message)/;
+/** A call fails with RESOURCE_EXHAUSTED and this text when its stream is reset for lack of memory, which may be after it has run. */
+export const RESPONSE_LOST = 'Bandwidth exhausted or memory limit exceeded';
 
 /** gRPC itself refuses a request that is more than 512 KiB above etcd's limit, and uses the code of a passing overload. */
 const NOT_RECEIVED = /^grpc: received message (?:after decompression )?larger than max/;
@@ -123,9 +93,9 @@ const NOT_DECODED = 'grpc: error unmarshalling request: ';
 export function fromGrpcStatus(code: number, text: string, cause?: unknown): KvError {
   const known = KvError.fromText(text);
   if (known && ERRORS[known.code].grpc === code) return known;
-  // grpc-js words a missed deadline differently from Go, and callers expect etcd's text.
+  // Servers and proxies word a missed deadline in several ways, and callers expect etcd's text.
   if (code === GrpcCode.DEADLINE_EXCEEDED) return new KvError('DEADLINE', { detail: text });
-  if (code === GrpcCode.RESOURCE_EXHAUSTED && RESPONSE_LOST.test(text))
+  if (code === GrpcCode.RESOURCE_EXHAUSTED && text === RESPONSE_LOST)
     return new KvError('RESPONSE_DROPPED', { detail: text, cause });
   if (code === GrpcCode.RESOURCE_EXHAUSTED && NOT_RECEIVED.test(text))
     return new KvError('REQUEST_TOO_LARGE', { remote: { code, text } });

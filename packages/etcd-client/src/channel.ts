@@ -1,35 +1,18 @@
-import { isIP } from 'node:net';
-import {
-  type ChannelOptions,
-  Client,
-  type ClientDuplexStream,
-  type ClientReadableStream,
-  connectivityState,
-  credentials,
-  type CallOptions as GrpcCallOptions,
-  Metadata,
-} from '@grpc/grpc-js';
 import { getScheduler, whileWanted } from '@muster/admission';
 import type { Clock, Steps, Timer } from '@muster/base';
-import {
-  ANY_EPOCH,
-  describeCleartext,
-  EPOCH_METADATA,
-  GrpcCode,
-  IMPERSONATE_METADATA,
-  isLocal,
-  KvError,
-} from '@muster/contract';
-import { encode, METHODS, type Method, type ProtoCodec } from '@muster/etcd';
+import { describeCleartext, EPOCH_METADATA, GrpcCode, isLocal, KvError } from '@muster/contract';
+import { METHODS, type Method, type ProtoCodec } from '@muster/etcd';
 import type { Caller, RangeRequest, ResponseHeader, TxnRequest } from '@muster/kv';
-import { CallFailure, canceled, classifyFailure } from './call-failure.ts';
+import { CallFailure, canceled, connectionDropped, undecodable } from './call-failure.ts';
 import type { CertificateProvider } from './certificate-provider.ts';
 import type { MemberEndpoint } from './endpoint.ts';
+import { GrpcCall } from './grpc/call.ts';
+import { GrpcLink, type LinkChange } from './grpc/link.ts';
+import { encodeRequestHead } from './grpc/request-head.ts';
+import { findField } from './grpc/status.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { CallLimiter, EtcdConnectOptions, Sending } from './options.ts';
 
-/** grpc-js always sends a server name in its TLS hello, and Node 26 refuses to send an IP address as one. */
-const NO_SERVER_NAME = 'unnamed.muster.invalid';
 /** Other calls that may be repeated, such as a defragmentation, can take long and belong to one member. */
 const KV_PATH = '/etcdserverpb.KV/';
 
@@ -58,19 +41,14 @@ type Symptom = 'silence' | 'stall' | 'timeout';
 
 export type ChannelListener = (channel: EndpointChannel, symptom?: Symptom) => void;
 
-/** etcd's own clients send this metadata, and servers count requests by it. */
-const CLIENT_API_VERSION = '3.5';
-/** grpc-js needs an interval even when pings are off. */
-const NEVER_MS = 2 ** 31 - 1;
-/** Ten years. A client chooses its timeout, and the header `grpc-timeout` has only eight digits for it. */
-const TIMEOUT_MS_MAX = 10 * 365 * 24 * 3_600_000;
 /** A response of this length takes about a millisecond to decode, at worst. */
 const LONG_RESPONSE_BYTES = 16 * 1024;
 
 /** The connection to one member. It reconnects by itself and tracks the member's health. */
 export class EndpointChannel {
   readonly endpoint: MemberEndpoint;
-  readonly #client: Client;
+  readonly #link: GrpcLink;
+  readonly #authority: string;
   /** Why no password and no token may be sent to this endpoint, if that is so. */
   readonly cleartextRefusal: string | undefined;
   readonly #clock: Clock;
@@ -85,7 +63,7 @@ export class EndpointChannel {
   #hasFailedToConnect = false;
   #connection = 0;
   /** The open streams that carry watches and renewals. */
-  readonly #streams = new Set<{ destroy(error: Error): void }>();
+  readonly #streams = new Set<{ fail(failure: CallFailure): void }>();
   readonly #calls = new Set<OpenCall>();
   #silence: Timer | undefined;
   #hasAnswered = false;
@@ -95,7 +73,7 @@ export class EndpointChannel {
 
   constructor(endpoint: MemberEndpoint, settings: ChannelSettings, onChange: ChannelListener) {
     this.endpoint = endpoint;
-    const isExposed = !endpoint.secure && endpoint.host !== undefined && !isLocal(endpoint.host);
+    const isExposed = !endpoint.secure && !isLocal(endpoint.host);
     if (isExposed && !settings.allowCleartextPassword)
       this.cleartextRefusal = describeCleartext(endpoint.url);
     if (this.cleartextRefusal && settings.credentials) throw new TypeError(this.cleartextRefusal);
@@ -103,17 +81,16 @@ export class EndpointChannel {
     this.#onChange = onChange;
     this.#onConnection = settings.onConnection;
     this.#limiter = settings.createLimiter?.();
-    const name = settings.tls?.serverName ?? endpoint.host ?? '';
-    const address = endpoint.secure && isIP(name) !== 0 ? name : undefined;
-    this.#client = new Client(
-      endpoint.target,
-      endpoint.secure ? settings.certificates.credentials(address) : credentials.createInsecure(),
-      {
-        ...buildChannelOptions(settings),
-        ...(address && { 'grpc.ssl_target_name_override': NO_SERVER_NAME }),
-      },
-    );
-    this.#follow();
+    const serverName = settings.tls?.serverName;
+    this.#authority = serverName ?? endpoint.authority;
+    this.#link = new GrpcLink({
+      endpoint,
+      getTls: () =>
+        endpoint.secure ? settings.certificates.getOptions(serverName ?? endpoint.host) : undefined,
+      keepaliveTimeMs: settings.keepaliveTimeMs ?? CLIENT_LIMITS.keepaliveTimeMs,
+      keepaliveTimeoutMs: settings.keepaliveTimeoutMs ?? CLIENT_LIMITS.keepaliveTimeoutMs,
+      onChange: (change) => this.#follow(change),
+    });
   }
 
   /** True while the connection is known to be open. */
@@ -165,9 +142,7 @@ export class EndpointChannel {
 
   /** Ends the open streams like a lost connection, so that their watches move to another endpoint. */
   endStreams(): void {
-    const details = 'Connection dropped';
-    for (const stream of this.#streams)
-      stream.destroy(Object.assign(new Error(details), { code: GrpcCode.UNAVAILABLE, details }));
+    for (const stream of this.#streams) stream.fail(connectionDropped());
   }
 
   /** Fails reads of keys, watches, renewals and the calls that wait for a permit, so that they move to another endpoint. */
@@ -235,7 +210,7 @@ export class EndpointChannel {
     if (this.#stall) this.#clock.cancel(this.#stall);
     this.#closed = true;
     this.#ready = false;
-    this.#client.close();
+    this.#link.close();
   }
 
   /** Rejects with a `CallFailure`. Once `isUnwanted` is true, the call is not sent, or is canceled soon. */
@@ -271,26 +246,28 @@ export class EndpointChannel {
       const { signal } = sending;
       if (signal?.aborted || isUnwanted?.()) return reject(canceled());
       const answers = new ResponseDecoder(method.response);
-      const call = this.#client.makeUnaryRequest(
-        method.path,
-        (value: Q) => encode(method.request, value),
-        (bytes: Buffer) => bytes,
-        request,
-        buildMetadata(sending),
-        buildCallOptions(sending),
-        (error, bytes) => {
-          signal?.removeEventListener('abort', abort);
-          this.#calls.delete(open);
-          // A call that was given up here says nothing about the member.
-          this.#hasAnswered ||=
-            error?.code !== GrpcCode.CANCELLED && error?.code !== GrpcCode.DEADLINE_EXCEEDED;
-          this.#hasEpoch ||= answers.hasEpoch;
-          if (!error && open.needsLeader) this.#progress++;
-          if (error) reject(signal?.aborted ? canceled() : classifyFailure(error));
-          else resolve(answers.decodeInSlices(bytes as Buffer, this.#clock, sending.caller));
-        },
+      const call = this.#start(method, sending, answers, (bytes) => bytes);
+      let response: Uint8Array | undefined;
+      const settle = (failure: CallFailure | undefined): void => {
+        signal?.removeEventListener('abort', abort);
+        this.#calls.delete(open);
+        // A call that was given up here says nothing about the member.
+        this.#hasAnswered ||=
+          failure?.code !== GrpcCode.CANCELLED && failure?.code !== GrpcCode.DEADLINE_EXCEEDED;
+        this.#hasEpoch ||= answers.hasEpoch;
+        if (failure) return reject(signal?.aborted ? canceled() : failure);
+        if (open.needsLeader) this.#progress++;
+        resolve(answers.decodeInSlices(response as Uint8Array, this.#clock, sending.caller));
+      };
+      call.on('data', (bytes) => {
+        if (response) call.fail(new CallFailure(GrpcCode.UNIMPLEMENTED, 'Too many responses received'));
+        response = bytes;
+      });
+      call.on('error', settle);
+      call.on('end', () =>
+        settle(response ? undefined : new CallFailure(GrpcCode.UNAVAILABLE, 'No message received')),
       );
-      answers.listenTo(call);
+      call.end(request);
       const abort = () => call.cancel();
       signal?.addEventListener('abort', abort, { once: true });
       const open: OpenCall = {
@@ -306,51 +283,44 @@ export class EndpointChannel {
     });
   }
 
-  serverStream<Q, A>(method: Method<Q, A>, request: Q, sending: Sending): ClientReadableStream<A> {
+  serverStream<Q, A>(method: Method<Q, A>, request: Q, sending: Sending): GrpcCall<Q, A> {
     const answers = new ResponseDecoder(method.response);
-    const call = this.#client.makeServerStreamRequest(
-      method.path,
-      (value: Q) => encode(method.request, value),
-      answers.decode,
-      request,
-      buildMetadata(sending),
-      buildCallOptions(sending),
-    );
-    return answers.listenTo(call);
+    const call = this.#start(method, sending, answers, answers.decode);
+    call.end(request);
+    return call;
   }
 
-  duplex<Q, A>(method: Method<Q, A>, sending: Sending): ClientDuplexStream<Q, A> {
+  duplex<Q, A>(method: Method<Q, A>, sending: Sending): GrpcCall<Q, A> {
     const answers = new ResponseDecoder(method.response);
-    const call = this.#client.makeBidiStreamRequest(
-      method.path,
-      (value: Q) => encode(method.request, value),
-      answers.decode,
-      buildMetadata(sending),
-      buildCallOptions(sending),
-    );
+    const call = this.#start(method, sending, answers, answers.decode);
     this.#streams.add(call);
-    call.once('status', () => this.#streams.delete(call));
-    return answers.listenTo(call);
+    const forget = () => this.#streams.delete(call);
+    return call.on('end', forget).on('error', forget);
   }
 
-  /** Keeps grpc-js connecting, and updates `ready` at each change of state. */
-  #follow(): void {
-    if (this.#closed) return;
-    const channel = this.#client.getChannel();
-    const state = channel.getConnectivityState(true);
-    const ready = state === connectivityState.READY;
-    if (ready && !this.#ready) {
+  #start<Q, A, Decoded>(
+    { path, request }: Method<Q, A>,
+    sending: Sending,
+    answers: ResponseDecoder<A>,
+    decode: (bytes: Uint8Array) => Decoded,
+  ): GrpcCall<Q, Decoded> {
+    const head = encodeRequestHead(this.endpoint.secure ? 'https' : 'http', this.#authority, path, sending);
+    const call = new GrpcCall({ head, request, decode, timeoutMs: sending.timeoutMs });
+    call.on('head', answers.takeHead);
+    this.#link.start(call);
+    return call;
+  }
+
+  #follow(change: LinkChange): void {
+    if (change === 'opened') {
       this.#connection++;
       this.#onConnection?.();
       this.#hasEpoch = false;
       this.succeeded();
     }
-    const isRefused = state === connectivityState.TRANSIENT_FAILURE;
-    const changed = ready !== this.#ready || isRefused;
-    this.#hasFailedToConnect ||= isRefused;
-    this.#ready = ready;
-    if (changed) this.#onChange(this);
-    channel.watchConnectivityState(state, Number.POSITIVE_INFINITY, () => this.#follow());
+    this.#hasFailedToConnect ||= change === 'failed';
+    this.#ready = change === 'opened';
+    this.#onChange(this);
   }
 }
 
@@ -381,35 +351,27 @@ class ResponseDecoder<A> {
     this.#codec = codec;
   }
 
-  /** Listens for the call's response metadata. */
-  listenTo<C extends { on(event: 'metadata', listener: (metadata: Metadata) => void): unknown }>(call: C): C {
-    call.on('metadata', (metadata) => {
-      this.#epoch = metadata.get(EPOCH_METADATA)[0]?.toString();
-    });
-    return call;
-  }
+  readonly takeHead = (headers: readonly string[]): void => {
+    this.#epoch = findField(headers, EPOCH_METADATA);
+  };
 
   get hasEpoch(): boolean {
     return this.#epoch !== undefined;
   }
 
-  readonly decode = (bytes: Buffer): A => this.#withEpoch(this.#codec.read(plain(bytes)));
+  readonly decode = (bytes: Uint8Array): A => this.#withEpoch(this.#codec.read(bytes));
 
   /** Rejects with a `CallFailure`. */
-  async decodeInSlices(bytes: Buffer, clock: Clock, caller: Caller | undefined): Promise<A> {
+  async decodeInSlices(bytes: Uint8Array, clock: Clock, caller: Caller | undefined): Promise<A> {
     try {
       const steps: Steps<A> | undefined =
-        bytes.length < LONG_RESPONSE_BYTES ? undefined : this.#codec.readInSteps?.(plain(bytes));
+        bytes.length < LONG_RESPONSE_BYTES ? undefined : this.#codec.readInSteps?.(bytes);
       if (steps === undefined) return this.decode(bytes);
       caller?.hold?.(bytes.length);
       const charged = whileWanted(steps, caller, bytes.length, canceled);
       return this.#withEpoch(await getScheduler(clock).run(charged, caller));
     } catch (thrown) {
-      if (thrown instanceof CallFailure) throw thrown;
-      throw new CallFailure(
-        GrpcCode.INTERNAL,
-        `the response cannot be decoded: ${(thrown as Error).message}`,
-      );
+      throw thrown instanceof CallFailure ? thrown : undecodable(thrown);
     }
   }
 
@@ -418,53 +380,4 @@ class ResponseDecoder<A> {
     if (this.#epoch === undefined || header === undefined) return answer;
     return { ...answer, header: { ...header, epoch: this.#epoch } };
   }
-}
-
-/** Byte fields are slices of the input, and callers expect plain Uint8Arrays, not Buffers. */
-const plain = (bytes: Buffer) => new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-
-function buildMetadata({
-  token = '',
-  impersonate,
-  requireLeader,
-  calls,
-  epoch = ANY_EPOCH,
-}: Sending): Metadata {
-  const metadata = new Metadata();
-  metadata.set('client-api-version', CLIENT_API_VERSION);
-  metadata.set(EPOCH_METADATA, epoch);
-  if (impersonate !== undefined) {
-    metadata.set(IMPERSONATE_METADATA, encodeURIComponent(impersonate));
-    metadata.set('token', IMPERSONATE_METADATA + token);
-  } else if (token !== '') metadata.set('token', token);
-  if (requireLeader) metadata.set('hasleader', 'true');
-  if (calls === false) metadata.set('muster-calls', 'false');
-  return metadata;
-}
-
-function buildCallOptions({ timeoutMs }: Sending): GrpcCallOptions {
-  return timeoutMs === undefined ? {} : { deadline: Date.now() + Math.min(timeoutMs, TIMEOUT_MS_MAX) };
-}
-
-function buildChannelOptions(settings: ChannelSettings): ChannelOptions {
-  const { keepaliveTimeMs = CLIENT_LIMITS.keepaliveTimeMs } = settings;
-  const { keepaliveTimeoutMs = CLIENT_LIMITS.keepaliveTimeoutMs } = settings;
-  const serverName = settings.tls?.serverName;
-  const pings = keepaliveTimeMs > 0;
-  return {
-    'grpc.max_receive_message_length': -1,
-    'grpc.max_send_message_length': -1,
-    'grpc.keepalive_time_ms': pings ? keepaliveTimeMs : NEVER_MS,
-    ...(pings ? { 'grpc.keepalive_timeout_ms': keepaliveTimeoutMs } : {}),
-    'grpc.initial_reconnect_backoff_ms': CLIENT_LIMITS.reconnectFirstMs,
-    'grpc.max_reconnect_backoff_ms': CLIENT_LIMITS.reconnectMaxMs,
-    'grpc.enable_retries': 0,
-    'grpc.enable_http_proxy': 0,
-    'grpc.service_config_disable_resolution': 1,
-    'grpc.use_local_subchannel_pool': 1,
-    'grpc.enable_channelz': 0,
-    ...(serverName === undefined
-      ? {}
-      : { 'grpc.ssl_target_name_override': serverName, 'grpc.default_authority': serverName }),
-  };
 }

@@ -1,8 +1,6 @@
-import type { ServiceError } from '@grpc/grpc-js';
 import type { Clock, Timer } from '@muster/base';
 import { METHODS, type WatchMessage } from '@muster/etcd';
 import type { ResponseHeader } from '@muster/kv';
-import { classifyFailure } from './call-failure.ts';
 import { asFailure, recordFailure } from './call-sender.ts';
 import { type ChannelListener, type EndpointChannel, PROBE } from './channel.ts';
 import { CLIENT_LIMITS } from './limits.ts';
@@ -259,8 +257,8 @@ function askForStore(channel: EndpointChannel): Promise<Store | undefined> {
       resolve(header.clusterId === 0n ? undefined : header);
       call.cancel();
     });
-    call.on('error', (error: ServiceError) => {
-      recordFailure(channel, classifyFailure(error));
+    call.on('error', (failure) => {
+      recordFailure(channel, failure);
       resolve(undefined);
     });
     call.on('end', () => resolve(undefined));

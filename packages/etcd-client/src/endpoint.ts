@@ -4,14 +4,18 @@ import { withDefaultHost, withoutBrackets } from '@muster/base';
 export type MemberEndpoint = {
   /** The URL as it was given. It identifies the connection. */
   readonly url: string;
-  /** The address in the form that grpc-js dials. */
-  readonly target: string;
-  /** The host's name or IP address, without brackets. A Unix socket has none. */
-  readonly host?: string;
+  /** The host and the port, as a URL has them. */
+  readonly authority: string;
+  /** The host's name or IP address, without brackets. That of a Unix socket is `localhost`. */
+  readonly host: string;
+  readonly port: number;
+  /** A Unix socket, which is dialled instead of the host and the port. */
+  readonly socketPath?: string;
   readonly secure: boolean;
 };
 
-const DEFAULT_PORT = '2379';
+const DEFAULT_PORT = 2379;
+const THIS_MACHINE = { authority: 'localhost', host: 'localhost', port: DEFAULT_PORT } as const;
 
 /** Returns whether the URL asks for TLS. Unlike `parseEndpoint`, it takes any text. */
 export const isSecure = (url: string): boolean => /^(https|unixs):/.test(url);
@@ -22,15 +26,15 @@ export const isSecure = (url: string): boolean => /^(https|unixs):/.test(url);
  */
 export function parseEndpoint(url: string): MemberEndpoint {
   const unix = /^unix(s?):(?:\/\/)?(.+)$/.exec(url);
-  if (unix) return { url, target: `unix:${unix[2]}`, secure: unix[1] === 's' };
+  if (unix) return { url, ...THIS_MACHINE, socketPath: unix[2] as string, secure: unix[1] === 's' };
   const address = withDefaultHost(url);
   const match = /^(?:(https?):\/\/)?(\[[0-9a-fA-F:.]+\]|[^/:?#[\]]+)(?::(\d{1,5}))?\/?$/.exec(address);
-  const port = match?.[3] ?? DEFAULT_PORT;
-  if (!match || Number(port) > 65_535 || Number(port) === 0) {
+  const port = Number(match?.[3] ?? DEFAULT_PORT);
+  if (!match || port > 65_535 || port === 0) {
     throw new TypeError(
       `endpoint ${JSON.stringify(url)}: expected http://host:port, https://host:port or host:port`,
     );
   }
   const host = withoutBrackets(match[2] as string);
-  return { url, target: `dns:${match[2]}:${port}`, host, secure: match[1] === 'https' };
+  return { url, authority: `${match[2]}:${port}`, host, port, secure: match[1] === 'https' };
 }

@@ -60,7 +60,6 @@ async function countBusyIterations(work: () => Promise<unknown>): Promise<number
   return iterations;
 }
 
-// grpc-js 1.14.7 writes a stream's next message only after the previous write has completed (`RetryingCall.sendNextChildMessage`).
 test('a busy process sends several renewals in each iteration of its event loop', async (t) => {
   const rig = await startGrpc();
   const remote = connectEtcd({ endpoints: [`127.0.0.1:${rig.port}`] });

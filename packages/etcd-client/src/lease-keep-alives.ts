@@ -1,26 +1,20 @@
-import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
 import { type Clock, IntegerMap, type Timer } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import { METHODS } from '@muster/etcd';
 import type { EtcdCallOptions, WithHeader } from '@muster/kv';
-import {
-  CallFailure,
-  canceled,
-  classifyFailure,
-  connectionDropped,
-  deadlineExceeded,
-} from './call-failure.ts';
+import { CallFailure, canceled, connectionDropped, deadlineExceeded } from './call-failure.ts';
 import type { CallSender } from './call-sender.ts';
 import type { EndpointChannel } from './channel.ts';
+import type { GrpcCall } from './grpc/call.ts';
 import { CLIENT_LIMITS, type ClientCounts } from './limits.ts';
 import type { Sending } from './options.ts';
 
 type Renewal = WithHeader<{ readonly id: bigint; readonly ttlSeconds: number }>;
-type Call = ClientDuplexStream<{ readonly id: bigint }, Renewal>;
+type Call = GrpcCall<{ readonly id: bigint }, Renewal>;
 
 /**
  * Sends the keepalives of all leases over a few streams per endpoint and credential. One stream is enough until keepalives queue
- * on it: grpc-js writes only one or two messages of a stream in each iteration of the event loop, and etcd serves a stream's requests in turn.
+ * on it, because etcd serves a stream's requests in turn.
  */
 export class KeepAlives {
   readonly #sender: CallSender;
@@ -109,7 +103,7 @@ class KeepAliveStream {
     this.#clock = clock;
     this.#onEnd = onEnd;
     stream.on('data', (answer: Renewal) => this.#take(answer));
-    stream.on('error', (error: ServiceError) => this.#end(classifyFailure(error)));
+    stream.on('error', (failure) => this.#end(failure));
     stream.on('end', () => this.#end(connectionDropped()));
   }
 

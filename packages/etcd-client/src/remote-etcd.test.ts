@@ -11,7 +11,7 @@ import { utf8 } from '@muster/base';
 import { ERRORS, KvError } from '@muster/contract';
 import { encode, METHODS, NO_HEADER } from '@muster/etcd';
 import { stressTimeLimit } from '../../../test/support/stress.ts';
-import { classifyFailure, fromGrpcStatus } from './call-failure.ts';
+import { fromGrpcStatus } from './call-failure.ts';
 import { parseEndpoint } from './endpoint.ts';
 import type { EtcdConnectOptions } from './options.ts';
 import { connectEtcd, type RemoteEtcd } from './remote-etcd.ts';
@@ -19,16 +19,16 @@ import { reportsProgressReliably } from './watch-client.ts';
 
 test('endpoints as they are written', () => {
   const target = (url: string) => {
-    const { target, secure } = parseEndpoint(url);
-    return `${target}${secure ? ' tls' : ''}`;
+    const { authority, socketPath, secure } = parseEndpoint(url);
+    return `${socketPath ?? authority}${secure ? ' tls' : ''}`;
   };
-  assert.equal(target('127.0.0.1:2379'), 'dns:127.0.0.1:2379');
-  assert.equal(target('http://etcd.internal:1'), 'dns:etcd.internal:1');
-  assert.equal(target('https://[::1]:2379'), 'dns:[::1]:2379 tls');
-  assert.equal(target('https://host'), 'dns:host:2379 tls');
-  assert.equal(target('unix:///run/etcd.sock'), 'unix:/run/etcd.sock');
-  assert.equal(target(':1'), 'dns:127.0.0.1:1');
-  assert.equal(target('https://:1'), 'dns:127.0.0.1:1 tls');
+  assert.equal(target('127.0.0.1:2379'), '127.0.0.1:2379');
+  assert.equal(target('http://etcd.internal:1'), 'etcd.internal:1');
+  assert.equal(target('https://[::1]:2379'), '[::1]:2379 tls');
+  assert.equal(target('https://host'), 'host:2379 tls');
+  assert.equal(target('unix:///run/etcd.sock'), '/run/etcd.sock');
+  assert.equal(target(':1'), '127.0.0.1:1');
+  assert.equal(target('https://:1'), '127.0.0.1:1 tls');
   for (const bad of [
     '',
     ':',
@@ -63,11 +63,6 @@ test('statuses become rows of the table, or keep their code and text', () => {
   const older = fromGrpcStatus(14, 'etcdserver: rpc not supported for learner');
   assert.deepEqual([older.code, older.row.grpc], ['LEARNER_UNSUPPORTED', 14]);
   assert.equal(fromGrpcStatus(4, 'Deadline exceeded after 0.1s').code, 'DEADLINE');
-  const failure = (code: number, details: string) => classifyFailure({ code, details } as ServiceError);
-  assert.equal(failure(14, 'No connection established. Last error: x').notSent, true);
-  assert.equal(failure(14, 'Connection dropped').notSent, false);
-  assert.equal(failure(14, 'etcdserver: request timed out').notSent, false);
-  assert.equal(failure(13, 'Received RST_STREAM with code 2 (Internal server error)').code, 14);
 });
 
 test('a request that the server will not decode is a bad request, and no fault of the gateway', () => {

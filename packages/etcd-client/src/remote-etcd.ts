@@ -1,4 +1,3 @@
-import { randomUUID } from 'node:crypto';
 import { type Clock, Prng, type Timer } from '@muster/base';
 import { METHODS, type RangePart } from '@muster/etcd';
 import type { ConcurrencyApi, EtcdApi, EtcdCallOptions, RangeRequest } from '@muster/kv';
@@ -51,7 +50,8 @@ export class RemoteEtcd {
   constructor(options: EtcdConnectOptions) {
     this.#options = options;
     this.#clock = options.clock ?? nodeClock;
-    this.#prng = options.prng ?? new Prng(randomUUID());
+    // Delays and picks need no cryptography, which a command would have to load.
+    this.#prng = options.prng ?? new Prng(`${Math.random()} ${process.pid}`);
     this.#certificates = new CertificateProvider(options.tls);
     if (options.endpoints.length === 0) throw new TypeError('endpoints: expected at least one');
     const { log, onForeignEndpoint = (text: string) => log?.warn({}, text) } = options;

@@ -1,9 +1,10 @@
-import type { ClientReadableStream, ServiceError } from '@grpc/grpc-js';
+import { on } from 'node:events';
 import { onAbort } from '@muster/base';
 import type { Method } from '@muster/etcd';
 import type { EtcdCallOptions } from '@muster/kv';
-import { classifyFailure } from './call-failure.ts';
+import { CallFailure } from './call-failure.ts';
 import type { CallSender } from './call-sender.ts';
+import type { GrpcCall } from './grpc/call.ts';
 
 /**
  * Yields the responses of a server stream, reading no faster than they are consumed. The stream opens on the first
@@ -15,7 +16,7 @@ export async function* streamed<Q, T>(
   request: Q,
   options: EtcdCallOptions | undefined,
 ): AsyncGenerator<T, void, undefined> {
-  let stream: ClientReadableStream<T> | undefined;
+  let stream: GrpcCall<Q, T> | undefined;
   const stopListening = onAbort(options?.signal, () => stream?.cancel());
   try {
     const { first, iterator } = await sender.attempt(
@@ -26,23 +27,18 @@ export async function* streamed<Q, T>(
         return readFirst(stream);
       },
     );
-    for (let next = first; !next.done; next = await iterator.next()) yield next.value;
+    for (let next = first; !next.done; next = await iterator.next()) yield next.value[0];
   } catch (error) {
-    const isStatus = error instanceof Error && 'code' in error && 'details' in error;
-    throw isStatus ? classifyFailure(error as ServiceError).toKvError() : error;
+    throw error instanceof CallFailure ? error.toKvError() : error;
   } finally {
     stopListening();
     stream?.cancel();
   }
 }
 
-async function readFirst<T>(stream: ClientReadableStream<T>) {
+async function readFirst<Q, T>(stream: GrpcCall<Q, T>) {
   // An error after the last read, such as that of a cancellation, would otherwise be unhandled.
   stream.on('error', () => {});
-  const iterator = stream[Symbol.asyncIterator]() as AsyncIterator<T, undefined>;
-  try {
-    return { iterator, first: await iterator.next() };
-  } catch (error) {
-    throw classifyFailure(error as ServiceError);
-  }
+  const iterator = on(stream, 'data', { close: ['end'], highWaterMark: 1 }) as AsyncIterator<[T], undefined>;
+  return { iterator, first: await iterator.next() };
 }

@@ -1,8 +1,8 @@
-import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
 import { getScheduler } from '@muster/admission';
 import { type Clock, IntegerMap, type Timer } from '@muster/base';
 import type { WatchMessage, WatchStreamRequest } from '@muster/etcd';
-import { type CallFailure, classifyFailure, connectionDropped } from './call-failure.ts';
+import { type CallFailure, connectionDropped } from './call-failure.ts';
+import type { GrpcCall } from './grpc/call.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { RemoteWatch } from './remote-watch.ts';
 
@@ -42,7 +42,7 @@ export class SharedWatchStream {
   versionKnown: Promise<void> | undefined;
   /** Whether a watch begins one revision early at the server. It drops the events of that revision itself. */
   overlaps: (() => boolean) | undefined;
-  readonly #stream: ClientDuplexStream<WatchStreamRequest, WatchMessage>;
+  readonly #stream: GrpcCall<WatchStreamRequest, WatchMessage>;
   readonly #clock: Clock;
   readonly #hooks: WatchStreamHooks;
   readonly #entries = new Map<RemoteWatch, WatchSlot>();
@@ -58,7 +58,7 @@ export class SharedWatchStream {
   #closed = false;
 
   constructor(
-    stream: ClientDuplexStream<WatchStreamRequest, WatchMessage>,
+    stream: GrpcCall<WatchStreamRequest, WatchMessage>,
     token: string | undefined,
     clock: Clock,
     hooks: WatchStreamHooks,
@@ -70,12 +70,12 @@ export class SharedWatchStream {
     const { upstream } = getScheduler(clock).queues;
     stream.on('data', (answer: WatchMessage) => {
       this.#take(answer);
-      // grpc-js would deliver all that has arrived, which can take seconds. Flow control passes the pause on to the server.
+      // Taking all that has arrived could last for seconds.
       if (upstream.hasTime()) return;
       stream.pause();
       upstream.enqueue({ connection: stream }, () => stream.resume());
     });
-    stream.on('error', (error: ServiceError) => this.#end(classifyFailure(error)));
+    stream.on('error', (failure) => this.#end(failure));
     stream.on('end', () => this.#end(connectionDropped()));
   }
 

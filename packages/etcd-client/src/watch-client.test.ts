@@ -8,6 +8,7 @@ import { ERRORS } from '@muster/contract';
 import { NO_HEADER, type WatchStreamRequest } from '@muster/etcd';
 import type { WatchRequest } from '@muster/kv';
 import { DEFAULT_WATCH_LIMITS } from '../../kv/src/watch/watch-limits.ts';
+import { CallFailure } from './call-failure.ts';
 import type { EndpointChannel } from './channel.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { EtcdConnectOptions } from './options.ts';
@@ -109,7 +110,7 @@ test("a member that evicts the stream of one address's long ranges ends no watch
   watch('10.0.0.2', undefined, long);
   watch('10.0.0.2');
   await new Promise(setImmediate);
-  streams[0]?.emit('error', { code: 8, details: ERRORS.TOO_MANY_REQUESTS.text });
+  streams[0]?.emit('error', new CallFailure(8, ERRORS.TOO_MANY_REQUESTS.text));
   assert.equal(refusals(), 2);
 });
 
@@ -179,7 +180,7 @@ function lastingWatch(awaitsMembers: boolean, requireLeader: true | 'lasting' = 
   const failFor = async (ms: number, details: string) => {
     for (const endMs = clock.nowMs() + ms + CLIENT_LIMITS.watchReopenMaxMs; clock.nowMs() < endMs;) {
       await new Promise(setImmediate);
-      streams.pop()?.emit('error', { code: 14, details });
+      streams.pop()?.emit('error', new CallFailure(14, details));
       clock.advance(100);
     }
   };

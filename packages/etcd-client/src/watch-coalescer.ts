@@ -1,5 +1,4 @@
 /** Lets equal watches share one watch at the server (packages/etcd-client/DESIGN.md). */
-import { createHash } from 'node:crypto';
 import type { BudgetShare, MemoryBudget } from '@muster/admission';
 import { EMPTY_BYTES } from '@muster/base';
 import type { ResponseHeader, WatchResponse, WatchSink } from '@muster/kv';
@@ -211,5 +210,7 @@ function toKey({ request, options }: RemoteWatch, header: ResponseHeader, token:
   const login = header.epoch === undefined ? undefined : [token, options?.impersonate];
   const access = [options?.requireLeader, options?.calls, login];
   const text = JSON.stringify([server, access, filters.toSorted(), prevKv, progressNotify, key.length]);
+  // Commands coalesce no watches, and should not load Node's cryptography.
+  const { createHash } = process.getBuiltinModule('node:crypto');
   return createHash('sha256').update(text).update(key).update(rangeEnd).digest('base64');
 }

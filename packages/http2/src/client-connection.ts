@@ -9,7 +9,7 @@ import { Http2Code, Setting, UINT31_MAX } from './protocol.ts';
 /** A connection whose window has been closed for this long gets no further requests, whose bodies would wait behind a slow reader. */
 const BLOCKED_MS = 100;
 /**
- * No connection carries more resets than this, even if all its open streams are cancelled. Netty answers more within 30 s by closing
+ * By default no connection carries more resets than this, even if all its open streams are cancelled. Netty answers more within 30 s by closing
  * the connection, with the calls of all who share it.
  */
 const RESETS_MAX = 200;
@@ -19,20 +19,26 @@ type WriteCallback = (error?: NodeJS.ErrnoException | null) => void;
 
 /** The client's side of one connection. It takes requests once it has emitted `ready`. */
 export class ClientConnection extends Http2Connection<ClientStream> {
+  readonly #resetsMax: number;
   #isDraining = false;
   #resets = 0;
 
   /** The socket may still be connecting. */
-  constructor(socket: Socket, options: Http2ConnectionOptions) {
+  constructor(socket: Socket, options: Http2ConnectionOptions, resetsMax: number = RESETS_MAX) {
     super(socket, 'client', options, [Setting.ENABLE_PUSH, 0]);
+    this.#resetsMax = resetsMax;
     this.#readOnAfterFailedWrites();
   }
 
   /** Whether `request` may be called. */
+  get mayRequest(): boolean {
+    const streamsMax = Math.min(this.peerStreamsMax, this.#resetsMax - this.#resets);
+    return this.isOpen && !this.#isDraining && this.streams.size < streamsMax;
+  }
+
+  /** Whether a request may be sent, and would be no better off on another connection. */
   get hasRoom(): boolean {
-    if (!this.isOpen || this.#isDraining) return false;
-    const streamsMax = Math.min(this.peerStreamsMax, RESETS_MAX - this.#resets);
-    return this.streams.size < streamsMax && this.sender.blockedMs < BLOCKED_MS;
+    return this.mayRequest && this.sender.blockedMs < BLOCKED_MS;
   }
 
   get isIdle(): boolean {
@@ -57,6 +63,7 @@ export class ClientConnection extends Http2Connection<ClientStream> {
   /** Takes no further requests, and closes the connection once the open streams have ended. */
   drain(): void {
     this.#isDraining = true;
+    this.emit('draining');
     if (this.isIdle) this.noteIdle();
   }
 
@@ -64,7 +71,7 @@ export class ClientConnection extends Http2Connection<ClientStream> {
   override resetStream(id: number, code: number): void {
     this.#resets++;
     // A connection with little room left is replaced.
-    if (this.#resets >= RESETS_MAX / 2) this.#isDraining = true;
+    if (this.#resets >= this.#resetsMax / 2) this.#isDraining = true;
     super.resetStream(id, code);
   }
 

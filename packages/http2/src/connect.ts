@@ -1,5 +1,5 @@
 import { connect as connectTcp, isIP, type LookupFunction, type OnReadOpts } from 'node:net';
-import { type ConnectionOptions, connect as connectTls } from 'node:tls';
+import type { ConnectionOptions } from 'node:tls';
 import { ClientConnection } from './client-connection.ts';
 import { DEFAULT_LIMITS } from './default-limits.ts';
 import { ROOM_BYTES } from './frame-writer.ts';
@@ -16,6 +16,8 @@ export type Http2Endpoint = {
   /** A name or an address, without the brackets of IPv6. */
   readonly host: string;
   readonly port: number;
+  /** A Unix socket, which is dialled instead of the host and the port. */
+  readonly socketPath?: string | undefined;
   /** Options of `tls.connect`. Without them, the connection speaks HTTP/2 with prior knowledge. */
   readonly tls?: ConnectionOptions | undefined;
   /** Replaces `dns.lookup`. */
@@ -24,8 +26,9 @@ export type Http2Endpoint = {
 
 /** Begins to connect. The connection emits `ready` or `close` within `timeoutMs`. Throws if Node refuses the options. */
 export function connectHttp2(
-  { host, port, tls, lookup }: Http2Endpoint,
+  { host, port, socketPath, tls, lookup }: Http2Endpoint,
   timeoutMs: number,
+  resetsMax?: number,
 ): ClientConnection {
   input ??= takeBuffer(ROOM_BYTES);
   const onread: OnReadOpts = {
@@ -36,10 +39,11 @@ export function connectHttp2(
     },
   };
 
-  const address = { host, port, onread, ...(lookup && { lookup }) };
+  const address = { host, port, onread, ...(socketPath && { path: socketPath }), ...(lookup && { lookup }) };
   const servername = tls?.servername ?? (isIP(host) ? '' : host);
+  // A command that speaks no TLS should not load it.
   const socket = tls
-    ? connectTls({ ...tls, ...address, servername, ALPNProtocols: ['h2'] })
+    ? process.getBuiltinModule('node:tls').connect({ ...tls, ...address, servername, ALPNProtocols: ['h2'] })
     : connectTcp(address);
   socket.setKeepAlive(true, KEEP_ALIVE_MS);
 
@@ -47,6 +51,10 @@ export function connectHttp2(
   socket.cork();
   socket.once(tls ? 'secureConnect' : 'connect', () => socket.uncork());
 
-  const connection = new ClientConnection(socket, { ...DEFAULT_LIMITS, prefaceTimeoutMs: timeoutMs });
+  const connection = new ClientConnection(
+    socket,
+    { ...DEFAULT_LIMITS, prefaceTimeoutMs: timeoutMs },
+    resetsMax,
+  );
   return connection;
 }

@@ -59,6 +59,8 @@ type Events = {
   idle: [];
   /** The peer has sent a ping, which has been acknowledged. */
   ping: [];
+  /** `drain` has been called on a client's connection, as it is when the server sends GOAWAY. */
+  draining: [];
   /** The connection serves nothing any more. If it had many streams, most are closed in later event-loop iterations. */
   close: [];
 };
@@ -82,6 +84,8 @@ export abstract class Http2Connection<Stream extends Http2Stream>
   hasTimedOut = false;
   /** The peer's mistake for which the connection was closed, if any. */
   violation: string | undefined;
+  /** The debug data of the peer's GOAWAY, if one has arrived. */
+  goAwayReason: string | undefined;
   /** The first error of the socket, if any. */
   socketError: NodeJS.ErrnoException | undefined;
   /** The peer's SETTINGS_MAX_HEADER_LIST_SIZE, in bytes. */
@@ -328,6 +332,7 @@ export abstract class Http2Connection<Stream extends Http2Stream>
       case FrameType.PING:
         return this.#onPing(frame);
       case FrameType.GOAWAY:
+        this.goAwayReason = frame.payload.toString('latin1', 8);
         return this.takeGoAway(frame.payload.readInt32BE(0) & UINT31_MAX);
       case FrameType.WINDOW_UPDATE:
         return this.#onWindowUpdate(frame);

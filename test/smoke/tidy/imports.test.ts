@@ -38,7 +38,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
     types: [],
   },
   'packages/etcd-client': {
-    values: ['base', 'admission', 'contract', 'etcd', 'http-server', 'process'],
+    values: ['base', 'admission', 'contract', 'etcd', 'http-server', 'http2', 'process'],
     types: ['kv'],
   },
   'packages/peer': { values: ['base', 'admission', 'http-server'], types: ['raft', 'kv', 'member'] },

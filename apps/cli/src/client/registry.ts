@@ -1,6 +1,6 @@
 /** Reaches the registry through the SDK, with the endpoints, certificates and login of the flags. */
 import { MusterError, type ProblemLike } from '@muster/contract/client';
-import { parseEndpoint } from '@muster/etcd-client/endpoint';
+import { type MemberEndpoint, parseEndpoint } from '@muster/etcd-client/endpoint';
 import { type ApiRequest, type ApiResponse, send } from '@muster/sdk/admin';
 import { type CoreClient, createCommandTransport, createCoreClient } from '@muster/sdk/core-client';
 import { callTimeoutMs, type Globals } from '../flags/globals.ts';
@@ -98,14 +98,9 @@ function toSdkEndpoints(spec: ConnectSpec): { readonly endpoints: string[]; read
   try {
     const parsed = spec.endpoints.map((endpoint) => parseEndpoint(parseAddress(endpoint, spec)));
     const [first] = parsed;
-    const toUrl = (isSecure: boolean, address: string) => `${isSecure ? 'https' : 'http'}://${address}`;
-    if (first && !first.host)
-      return {
-        endpoints: [toUrl(first.secure, 'localhost')],
-        socketPath: first.target.slice('unix:'.length),
-      };
-    const overTcp = parsed.filter(({ host }) => host);
-    return { endpoints: overTcp.map(({ secure, target }) => toUrl(secure, target.slice('dns:'.length))) };
+    const toUrl = ({ secure, authority }: MemberEndpoint) => `${secure ? 'https' : 'http'}://${authority}`;
+    if (first?.socketPath) return { endpoints: [toUrl(first)], socketPath: first.socketPath };
+    return { endpoints: parsed.filter(({ socketPath }) => !socketPath).map(toUrl) };
   } catch (error) {
     throw badArgs((error as Error).message);
   }

@@ -44,13 +44,13 @@ export class MessageReader {
   #at = 0;
   /** True if `#chunk` has memory of its own. */
   #isKept = false;
-  readonly #share: BudgetShare;
+  readonly #share: Pick<BudgetShare, 'hold'>;
   readonly #gzip: Decompression | undefined;
   /** Set while `#message` is complete and `next` has not returned it, because it was compressed. */
   #unzipping: 'running' | 'done' | GrpcStatus | undefined;
 
   /** An incomplete message is charged to `share`. Without `gzip`, compressed messages are refused. */
-  constructor(messageBytes: number, share: BudgetShare, gzip: Decompression | undefined) {
+  constructor(messageBytes: number, share: Pick<BudgetShare, 'hold'>, gzip: Decompression | undefined) {
     this.#messageBytes = messageBytes;
     this.#gzip = gzip;
     this.#share = share;

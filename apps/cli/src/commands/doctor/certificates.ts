@@ -117,7 +117,7 @@ function hidesClients({ metrics }: SurveyedEndpoint): boolean {
 }
 
 function isNamed(url: string, [leaf]: readonly X509Certificate[]): boolean {
-  return !leaf || checkHost(parseEndpoint(url).host ?? '', leaf.toLegacyObject()) === undefined;
+  return !leaf || checkHost(parseEndpoint(url).host, leaf.toLegacyObject()) === undefined;
 }
 
 function checkName({ url, chain, flag }: Shown): Remark[] {

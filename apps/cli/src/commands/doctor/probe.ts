@@ -27,15 +27,13 @@ export function probePort(
   tls: ClientTls | undefined,
   timeoutMs: number,
 ): Promise<ConnectionProbe> {
-  const { host = '', target, secure } = parseEndpoint(url);
-  const address = host
-    ? { host, port: Number(target.split(':').at(-1)) }
-    : { path: target.slice('unix:'.length) };
+  const { host, port, socketPath, secure } = parseEndpoint(url);
+  const address = socketPath ? { path: socketPath } : { host, port };
   const socket = secure
     ? connectTls({
         ...address,
         ...trustListed({ ...tls }),
-        ...(host && !isIP(host) && { servername: host }),
+        ...(!isIP(host) && { servername: host }),
         rejectUnauthorized: false,
         checkServerIdentity: () => undefined,
       })

@@ -1,0 +1,71 @@
+/** Opens a connection to the first of a host's addresses that answers. */
+import { lookup } from 'node:dns';
+import { isIP } from 'node:net';
+import type { ConnectionOptions } from 'node:tls';
+import { onAbort, type Timer } from '@muster/base';
+import { type ClientConnection, connectHttp2 } from '@muster/http2';
+import type { MemberEndpoint } from '../endpoint.ts';
+import { CLIENT_LIMITS } from '../limits.ts';
+import { backgroundTimers } from './timers.ts';
+
+/** One connection carries all calls to its member, however many of them are canceled. */
+const RESETS_MAX = Number.POSITIVE_INFINITY;
+
+/** Resolves with no address if the name cannot be resolved. */
+export function findAddresses({ host, socketPath }: MemberEndpoint): Promise<readonly string[]> {
+  if (socketPath || isIP(host)) return Promise.resolve([host]);
+  return new Promise((resolve) =>
+    lookup(host, { all: true }, (error, found) => resolve(error ? [] : found.map(({ address }) => address))),
+  );
+}
+
+export type Dialing = {
+  readonly endpoint: MemberEndpoint;
+  /** The endpoint's addresses, in the order in which they are tried. */
+  readonly addresses: readonly string[];
+  readonly tls: ConnectionOptions | undefined;
+  /** Ends the attempts. */
+  readonly signal: AbortSignal;
+};
+
+/**
+ * Calls `done` once, without a connection if all addresses have failed. An address counts only when it has spoken HTTP/2, because
+ * a name may stand for several members, and a frozen one still accepts connections.
+ */
+export function dial(
+  { endpoint, addresses, tls, signal }: Dialing,
+  done: (connection?: ClientConnection) => void,
+): void {
+  const untried = [...addresses];
+  const attempts = new Set<ClientConnection>();
+  let delay: Timer | undefined;
+  let isDone = false;
+
+  const finish = (winner?: ClientConnection): void => {
+    if (isDone) return;
+    isDone = true;
+    stopListening();
+    if (delay) backgroundTimers.cancel(delay);
+    for (const attempt of attempts) if (attempt !== winner) attempt.destroy();
+    done(winner);
+  };
+
+  const tryNext = (): void => {
+    if (isDone) return;
+    if (delay) backgroundTimers.cancel(delay);
+    const host = untried.shift();
+    if (host === undefined) return attempts.size === 0 ? finish() : undefined;
+
+    const attempt = connectHttp2({ ...endpoint, host, tls }, CLIENT_LIMITS.connectTimeoutMs, RESETS_MAX);
+    attempts.add(attempt);
+    attempt.once('ready', () => finish(attempt));
+    attempt.once('close', () => {
+      attempts.delete(attempt);
+      tryNext();
+    });
+    delay = backgroundTimers.schedule(CLIENT_LIMITS.nextAddressMs, tryNext);
+  };
+
+  const stopListening = onAbort(signal, () => finish());
+  tryNext();
+}
