@@ -41,9 +41,9 @@ const BUDGETS: Readonly<Record<string, Budget>> = {
   },
   'ctl get greeting': {
     filesMax: 28,
-    kilobytesMax: 1300,
-    sources: [...OF_SERVERS, '/undici/', '/node_modules/semver/'],
-    builtins: NEVER,
+    kilobytesMax: 800,
+    sources: [...OF_SERVERS, '/@grpc/', '/undici/', '/node_modules/semver/'],
+    builtins: [...OVER_HTTP.builtins, 'http'],
   },
   'ctl service list': OVER_HTTP,
   'ctl config get orders': OVER_HTTP,
