@@ -47,12 +47,7 @@ const BUDGETS: Readonly<Record<string, Budget>> = {
   },
   'ctl service list': OVER_HTTP,
   'ctl config get orders': OVER_HTTP,
-  'url orders': {
-    filesMax: 42,
-    kilobytesMax: 2000,
-    sources: [...OF_SERVERS, ...GRPC, OF_CTL],
-    builtins: [NODES_UNDICI, 'http2'],
-  },
+  'url orders': { ...OVER_HTTP, sources: [...OVER_HTTP.sources, OF_CTL] },
 };
 
 let cluster: MusterCluster;

@@ -1,6 +1,7 @@
 import type { Environment } from '@muster/base';
 import type { Say, ServiceSpec } from '@muster/supervisor';
-import { formatClientName, openRegistry } from '../client/registry-client.ts';
+import { openRegistry } from '../client/open-registry.ts';
+import { formatClientName } from '../client/registry-client.ts';
 import { LOGIN_VARIABLE } from '../definition/service.ts';
 import { type Access, SharedClient } from '../supervisor/agent.ts';
 

@@ -11,7 +11,8 @@ import {
   type ServiceSpec,
   takesCalls,
 } from '@muster/supervisor';
-import { formatClientName, openRegistry, REGISTRY_FLAGS } from '../client/registry-client.ts';
+import { openRegistry } from '../client/open-registry.ts';
+import { formatClientName, REGISTRY_FLAGS } from '../client/registry-client.ts';
 import { parseService, SERVICE_FLAGS, SERVICE_USAGE } from '../definition/flags.ts';
 import { clearVariables } from '../definition/spec.ts';
 import type { Invocation } from '../process/command.ts';

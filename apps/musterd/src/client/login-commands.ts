@@ -32,8 +32,9 @@ import {
   removeLogin,
   saveLogin,
 } from './login-store.ts';
+import { openRegistry } from './open-registry.ts';
 import { describeForeign, endpoints } from './project.ts';
-import { describeTlsFailure, openRegistry, REGISTRY_FLAGS } from './registry-client.ts';
+import { describeTlsFailure, REGISTRY_FLAGS } from './registry-client.ts';
 
 const FLAGS = {
   issuer: string('The URL of the issuer, if the registry has several.'),

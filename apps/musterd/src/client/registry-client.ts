@@ -3,8 +3,9 @@ import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { bool, CommandFailure, groupFlags, string } from '@muster/cli/command-line';
 import { DEFAULT_NAMESPACE, toLaneNamespace } from '@muster/contract';
-import { type Client, type ConnectOptions, MusterError } from '@muster/sdk';
-import { type ClientWithCalls, connectWithCalls } from '@muster/sdk/calls';
+import { MusterError } from '@muster/contract/client';
+import type { Client } from '@muster/sdk';
+import { type CoreOptions, connectCommand } from '@muster/sdk/environment-client';
 import { type DefaultRegistry, findRegistry } from '@muster/sdk/project';
 import { servicesPrefix } from '@muster/services';
 import { dropInheritedLogin, findOtherCredentials, useLogin } from './login-store.ts';
@@ -32,14 +33,16 @@ export const REGISTRY_FLAGS = groupFlags(
 export const formatClientName = (name: string): string =>
   `${name} on ${hostname().slice(0, 40)}, process ${process.pid}`;
 
-export type OpenRegistry = DefaultRegistry & ClientWithCalls & { readonly env: NodeJS.ProcessEnv };
+/** A registry, a client of it, and the variables by which child programs reach it. */
+export type Reached<Connected> = DefaultRegistry & Connected & { readonly env: NodeJS.ProcessEnv };
 
-/** Connects to the registry. The flags and the login are copied into `env`, so that child programs use them too. */
-export async function openRegistry(
+/** Connects to the registry with `connect`. The flags and the login are copied into `env`, so that child programs use them too. */
+export async function reachRegistry<Connected extends object>(
   given: object,
-  options: ConnectOptions = {},
-  env = process.env,
-): Promise<OpenRegistry> {
+  options: CoreOptions,
+  env: NodeJS.ProcessEnv,
+  connect: () => Connected,
+): Promise<Reached<Connected>> {
   const flags = given as Record<keyof typeof REGISTRY_FLAGS, string>;
   if (options.namespace) env.MUSTER_NAMESPACE = options.namespace;
   if (flags['allow-cleartext-password']) env.MUSTER_ALLOW_CLEARTEXT_PASSWORD = 'true';
@@ -63,7 +66,7 @@ export async function openRegistry(
     (await useLogin(endpoints(registry)).catch((error) => Promise.reject(new CommandFailure(error.message))));
   if (file) env.MUSTER_TOKEN_FILE = file;
   try {
-    const client = connectIn(env, options);
+    const client = connectIn(env, connect);
     handOnEndpoints(registry, env);
     return { ...registry, ...client, env };
   } catch (error) {
@@ -80,11 +83,11 @@ function handOnEndpoints(registry: DefaultRegistry, env: NodeJS.ProcessEnv): voi
 }
 
 /** Creates a client, which reads the variables only once, as if the process had the environment `env`. */
-function connectIn(env: NodeJS.ProcessEnv, options: ConnectOptions): ClientWithCalls {
+function connectIn<Connected>(env: NodeJS.ProcessEnv, connect: () => Connected): Connected {
   const own = process.env;
   try {
     process.env = env;
-    return connectWithCalls(options);
+    return connect();
   } finally {
     process.env = own;
   }
@@ -94,7 +97,7 @@ type Permission = 'read' | 'readwrite';
 
 /** Checks that the client has a permission on a service, without changing anything. Rejects if it does not. */
 export async function checkPermission(
-  { muster, env }: OpenRegistry,
+  { muster, env }: Reached<{ readonly muster: Client }>,
   service: string,
   permission: Permission,
   timeout: number,
@@ -156,7 +159,8 @@ export async function describeRefusal(
 export async function describeTlsFailure(env = process.env): Promise<string | undefined> {
   const { MUSTER_ENDPOINTS: members = '', MUSTER_CERT: own } = env;
   if (!members.includes('https:')) return undefined;
-  await using client = connectIn(env, { auth: { token: 'none' }, allowCleartextPassword: true }).muster;
+  const options = { auth: { token: 'none' }, allowCleartextPassword: true };
+  await using client = connectIn(env, () => connectCommand(options));
   try {
     await client.kv.get('none', { timeout: PROBE_TIMEOUT_MS });
     return undefined;
@@ -183,7 +187,10 @@ function formatServiceKeys(service: string, permission: Permission = 'read', env
 }
 
 /** Lists the services among the first 1000 keys. Returns none if that fails, such as for lack of permission. */
-export async function listFirstServices(muster: Client, timeout: number): Promise<readonly string[]> {
+export async function listFirstServices(
+  muster: Pick<Client, 'kv'>,
+  timeout: number,
+): Promise<readonly string[]> {
   const prefix = formatServiceKeys('*');
   try {
     const { items } = await muster.kv.list({ prefix }, { keysOnly: true, pageSize: 1000, timeout });

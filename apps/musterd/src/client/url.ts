@@ -2,18 +2,13 @@
 
 import { CommandFailure, LOOKUP_FLAGS, readFieldFlags, skipWasmOptimization } from '@muster/cli/command-line';
 import type { InstanceFilter } from '@muster/contract';
-import { MusterError } from '@muster/sdk';
-import { getRules, send } from '@muster/sdk/admin';
+import { MusterError } from '@muster/contract/client';
+import { getRules, listInstances, send } from '@muster/sdk/admin';
+import { connectCommand } from '@muster/sdk/environment-client';
 import { checkValues, INSTANCE_FILTERS, isInstanceUrl, NAME_FIELDS, pickServing } from '@muster/services';
 import type { CommandBody, Invocation } from '../process/command.ts';
 import { describeForeign, endpoints } from './project.ts';
-import {
-  checkPermission,
-  describeRefusal,
-  listFirstServices,
-  openRegistry,
-  REGISTRY_FLAGS,
-} from './registry-client.ts';
+import { describeRefusal, listFirstServices, REGISTRY_FLAGS, reachRegistry } from './registry-client.ts';
 
 export const PRINT_URL: CommandBody = {
   usage: 'NAME',
@@ -32,25 +27,27 @@ async function printUrl({ args: [name = ''], flags }: Invocation): Promise<void>
   const filter = readFieldFlags(INSTANCE_FILTERS, flags) as InstanceFilter;
   // Silence the SDK's warnings: this command reports errors itself.
   const logger = { info() {}, warn() {} };
-  const registry = await openRegistry(flags, { ...scope, logger });
+  const options = { ...scope, logger };
+  const registry = await reachRegistry(flags, options, process.env, () => ({
+    muster: connectCommand(options),
+  }));
   skipWasmOptimization();
   const { muster } = registry;
   const members = endpoints(registry);
   try {
     const elsewhere = describeForeign(registry);
     if (elsewhere) throw new CommandFailure(elsewhere);
-    // Probe first: this fails with a reason where `discover` would keep waiting.
-    await checkPermission(registry, name, 'read', TIMEOUT_MS);
-    const view = await muster.services.discover(name, { ...filter, signal: AbortSignal.timeout(TIMEOUT_MS) });
+    const listed = await send(muster, listInstances({ service: name }, filter), { timeout: TIMEOUT_MS });
+    const all = listed.body.instances;
     // The URL is untrusted and will end up in a command line.
-    const safe = view.all.filter((instance) => isInstanceUrl(instance.url ?? ''));
+    const safe = all.filter((instance) => isInstanceUrl(instance.url ?? ''));
     const rules = await send(muster, getRules({ service: name }), { timeout: TIMEOUT_MS });
     const chosen = pickServing(safe, filter, rules.body, Math.random(), Date.now());
     if (chosen === undefined) {
-      if (view.all.length === 0 && Object.keys(filter).length > 0)
+      if (all.length === 0 && Object.keys(filter).length > 0)
         throw new CommandFailure(`no instance of ${name} at ${members.join(', ')} passes the filters`);
-      const others = view.all.length === 0 ? await listFirstServices(muster, TIMEOUT_MS) : [];
-      throw new CommandFailure(describeNoInstance(name, view.all.length, members, others));
+      const others = all.length === 0 ? await listFirstServices(muster, TIMEOUT_MS) : [];
+      throw new CommandFailure(describeNoInstance(name, all.length, members, others));
     }
     process.stdout.write(`${chosen.url}\n`);
   } catch (error) {

@@ -18,9 +18,10 @@ export async function loadOwnProxy(
   plans: readonly MemberPlan[],
   origins: readonly string[],
 ): ReturnType<LoadProxy> {
-  const [{ ServiceProxy }, { formatClientName, openRegistry }] = await Promise.all([
+  const [{ ServiceProxy }, { formatClientName }, { openRegistry }] = await Promise.all([
     import('@muster/proxy'),
     import('../client/registry-client.ts'),
+    import('../client/open-registry.ts'),
   ]);
   // The option `endpoints` would keep the client from reading a login from the environment.
   process.env.MUSTER_ENDPOINTS = plans.map(({ url }) => url).join();

@@ -15,7 +15,8 @@ import {
 import { ServiceProxy, splitAuthority } from '@muster/proxy';
 import { PROXY_PORT } from '@muster/proxy/port';
 import { type Fields, NAME_FIELDS, REGISTRATION_FIELDS } from '@muster/services';
-import { formatClientName, openRegistry, REGISTRY_FLAGS } from '../client/registry-client.ts';
+import { openRegistry } from '../client/open-registry.ts';
+import { formatClientName, REGISTRY_FLAGS } from '../client/registry-client.ts';
 import type { CommandBody, Invocation } from '../process/command.ts';
 import { onStop } from '../process/stop-signals.ts';
 import { ORIGIN_FIELDS, PROXY_FIELDS, parseUpstreams } from './options.ts';

@@ -8,8 +8,9 @@ import { foregroundClock } from '@muster/sdk/node-clock';
 import { runningFor } from '@muster/sdk/project';
 import { describeLanesOff } from '@muster/services';
 import { DEADLINES, type Say, type ServiceSpec, takesCalls } from '@muster/supervisor';
+import type { OpenRegistry } from '../client/open-registry.ts';
 import { describeForeign, endpoints } from '../client/project.ts';
-import { checkPermission, describeRefusal, type OpenRegistry } from '../client/registry-client.ts';
+import { checkPermission, describeRefusal } from '../client/registry-client.ts';
 import { addressTowards } from '../process/ports.ts';
 import { ALL_SERVICES, type ProxyPorts } from './launch.ts';
 

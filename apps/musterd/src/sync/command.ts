@@ -6,12 +6,8 @@ import { type Lock, MusterError, rawCodec } from '@muster/sdk';
 import { getSyncStatus, send } from '@muster/sdk/admin';
 import { nodeClock } from '@muster/sdk/subscription';
 import { checkValues, type InstanceField, NAME_FIELDS, servicesPrefix, toOriginKey } from '@muster/services';
-import {
-  describeRefusal,
-  formatClientName,
-  openRegistry,
-  REGISTRY_FLAGS,
-} from '../client/registry-client.ts';
+import { openRegistry } from '../client/open-registry.ts';
+import { describeRefusal, formatClientName, REGISTRY_FLAGS } from '../client/registry-client.ts';
 import type { CliCommand } from '../process/command.ts';
 import { onStop } from '../process/stop-signals.ts';
 import { Copies, joinWrites, TXN } from './copies.ts';

@@ -1,5 +1,3 @@
-import { hostname } from 'node:os';
-import { basename } from 'node:path';
 import { type ConnectOptions as CommonOptions, checkConnectOptions } from '../client.ts';
 import { MusterError } from '../core/errors.ts';
 import type { Logger } from '../core/events.ts';
@@ -14,9 +12,10 @@ import { CallsByName } from './calls-by-name.ts';
 import type { Client } from './client-types.ts';
 import { withWarning } from './codec-warning.ts';
 import { ConfigReaders } from './config/readers.ts';
-import { type CoreClient, createCoreClient } from './core-client.ts';
+import type { CoreClient } from './core-client.ts';
 import { CacheFile } from './discovery/cache-file.ts';
 import type { ViewManagerOptions } from './discovery/view-manager.ts';
+import { connectCore, programName, withLocation } from './environment-client.ts';
 import { agent, createAgent } from './integrations/agent/name-agent.ts';
 import { bun } from './integrations/bun/bun.ts';
 import { deno } from './integrations/deno/deno.ts';
@@ -25,20 +24,15 @@ import { mocks } from './integrations/mocks/mock-relay.ts';
 import { next } from './integrations/next/next-fetch.ts';
 import { tracing } from './integrations/tracing/call-span.ts';
 import { withListRetry } from './list-retry.ts';
-import { createTlsReader, readAuth, type Tls } from './process/environment.ts';
+import type { Tls } from './process/environment.ts';
 import { followTracedServers } from './process/lane-context.ts';
-import { findRegistry } from './process/project.ts';
 import { closeAtEnd, interruptible } from './process/shutdown-hooks.ts';
 import { detached } from './process/trace-context.ts';
 import { createProcessLocks } from './process-locks.ts';
 import { type RegisterOptions, registerInstance } from './registration/register.ts';
-import { withLocation } from './registration/register-options.ts';
 import { intervalMs } from './registration/validation.ts';
 import { createClientTransport } from './transport/client-transport.ts';
 import { monitorCertificate } from './transport/own-certificate.ts';
-
-/** The longest client name that a member accepts, in characters. */
-const CLIENT_NAME_MAX = 200;
 
 /** The earlier ones wrap the later ones. */
 const INTEGRATIONS = [jestContext, next, bun, deno, mocks, tracing, agent];
@@ -114,17 +108,7 @@ export function connectWithCalls(given: ConnectOptions): ClientWithCalls {
   const calls = { zone, namespace, cache, reportTraffic, getTls: parseInstanceTls(instanceTls) };
   if (options.tls) checkOptions('tls', options.tls, { ca: 1, cert: 1, key: 1 });
   if (options.timeout !== undefined) intervalMs(options.timeout, 'timeout');
-  const isNamed = options.endpoints !== undefined;
-  const env = isNamed ? {} : process.env;
-  const registry = isNamed ? undefined : findRegistry(env);
-  const auth = options.auth ?? readAuth(env);
-  const tls = options.tls ? () => options.tls as Tls : createTlsReader(env);
-  const core = createCoreClient(
-    { clientName: programName(), ...common, ...(auth && { auth }) },
-    createClientTransport,
-    tls,
-    registry,
-  );
+  const { core, tls } = connectCore(common, createClientTransport);
   const { restClient, prng } = core;
   const { connection } = SOCKET_CONTEXTS.get(core.client) as SocketContext;
   const getOwnTls = cacheOwnTls(tls);
@@ -229,10 +213,4 @@ function buildClient(
   };
   SOCKET_CONTEXTS.set(client, SOCKET_CONTEXTS.get(common) as SocketContext);
   return { muster: client, calls, readTls };
-}
-
-/** Returns a name by which a person can find this process from a drain report. */
-function programName(): string {
-  const program = basename(process.argv[1] ?? process.execPath);
-  return `${program} on ${hostname()}, process ${process.pid}`.slice(-CLIENT_NAME_MAX);
 }

@@ -2,7 +2,6 @@
 
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { createSecureContext } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
 import { credentialsFrom, type Environment, readPassword, reloading } from '@muster/base';
 import { readTextFile } from '@muster/files';
@@ -57,7 +56,7 @@ export function createTlsReader(given: Environment): () => Tls {
     const isWhole = Object.values(tls).every((pem) => pem.includes('-----END'));
     if (!isWhole || isDeepStrictEqual(tls, last)) return last;
     // This throws if the key belongs to another certificate.
-    createSecureContext(tls);
+    process.getBuiltinModule('node:tls').createSecureContext(tls);
     return tls;
   });
 }

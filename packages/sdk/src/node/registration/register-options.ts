@@ -17,7 +17,7 @@ import { REGISTER_OPTIONS } from '../../services/services.ts';
 import type { AppServer, BunServer, DenoServer, NodeServer } from './app-server.ts';
 import type { ShutdownOptions } from './graceful-shutdown.ts';
 import type { Check } from './health-check.ts';
-import { intervalMs, validate } from './validation.ts';
+import { intervalMs } from './validation.ts';
 
 /** A field that is not given is read from its variable, such as MUSTER_ZONE, MUSTER_VERSION or MUSTER_ADDRESS. */
 export type RegisterOptions = Omit<CommonOptions, 'check'> & {
@@ -41,20 +41,7 @@ export type RegisterOptions = Omit<CommonOptions, 'check'> & {
   readonly shutdown?: false | ShutdownOptions;
 };
 
-const { namespace, ...FIELDS } = REGISTRATION_FIELDS;
-
-/** Adds the `namespace` and the `zone` of a client from their variables. Throws `BAD_REQUEST` for a bad value. */
-export function withLocation<T extends Record<string, unknown>>(options: T): T {
-  const fields = {
-    namespace,
-    zone: FIELDS.zone,
-    lane: FIELDS.lane,
-    reportTraffic: { ...FIELDS.permanent, flag: 'report-traffic' },
-    allowCleartextPassword: { ...FIELDS.permanent, flag: 'allow-cleartext-password' },
-  };
-  validate(() => checkValues(fields, options));
-  return { ...options, ...validate(() => readVariables(fields, process.env, options)) };
-}
+const { namespace: _, ...FIELDS } = REGISTRATION_FIELDS;
 
 /** MUSTER_PORT and MUSTER_URL can be true for only one server of the process, which is this one. */
 let published:
