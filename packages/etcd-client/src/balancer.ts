@@ -1,7 +1,7 @@
 import { type Clock, Waiters } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
-import { CallFailure, canceled, deadlineExceeded } from './call-failure.ts';
 import type { EndpointChannel } from './channel.ts';
+import { CallFailure, canceled, deadlineExceeded } from './grpc/call-failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { EtcdConnectOptions } from './options.ts';
 

@@ -12,7 +12,7 @@ import { CertificateAuthority } from '../../../test/support/certificates.ts';
 import { recordFailure } from './call-sender.ts';
 import { CertificateProvider } from './certificate-provider.ts';
 import { EndpointChannel } from './channel.ts';
-import { parseEndpoint } from './endpoint.ts';
+import { parseEndpoint } from './grpc/endpoint.ts';
 import type { CallLimiter, ClientTls } from './options.ts';
 import { connectEtcd } from './remote-etcd.ts';
 

@@ -2,10 +2,10 @@ import { type Clock, IntegerMap, type Timer } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import { METHODS } from '@muster/etcd';
 import type { EtcdCallOptions, WithHeader } from '@muster/kv';
-import { CallFailure, canceled, connectionDropped, deadlineExceeded } from './call-failure.ts';
 import type { CallSender } from './call-sender.ts';
 import type { EndpointChannel } from './channel.ts';
 import type { GrpcCall } from './grpc/call.ts';
+import { CallFailure, canceled, connectionDropped, deadlineExceeded } from './grpc/call-failure.ts';
 import { CLIENT_LIMITS, type ClientCounts } from './limits.ts';
 import type { Sending } from './options.ts';
 

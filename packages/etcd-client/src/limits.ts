@@ -9,12 +9,6 @@ export const CLIENT_LIMITS = {
   /** The ping interval while calls are open. Servers refuse more than one ping in 5 s. */
   keepaliveTimeMs: 10_000,
   keepaliveTimeoutMs: 6_000,
-  /** An attempt to connect is given up after this long, as in gRPC's own clients. */
-  connectTimeoutMs: 20_000,
-  /** If an address of a host has not answered for this long, the next one is tried beside it (RFC 8305). */
-  nextAddressMs: 250,
-  reconnectFirstMs: 100,
-  reconnectMaxMs: 3_000,
   /** While one of several endpoints has failed or is foreign, it is checked this often. */
   checkAgainMs: 1_000,
   checkTimeoutMs: 2_000,

@@ -1,6 +1,7 @@
 import type { Clock, Log, Prng } from '@muster/base';
 import type { Method } from '@muster/etcd';
 import type { Caller, EtcdCallOptions } from '@muster/kv';
+import type { CallMetadata } from './grpc/request-head.ts';
 import type { ClientCounts } from './limits.ts';
 
 /** Certificates and keys are in PEM format. */
@@ -78,15 +79,7 @@ export type EtcdConnectOptions = {
 };
 
 /** The metadata, deadline and signal of one attempt at a call. */
-export type Sending = {
-  readonly token?: string | undefined;
-  readonly impersonate?: string | undefined;
-  readonly requireLeader?: boolean | undefined;
-  readonly calls?: false | undefined;
-  /** If set, only the store with this epoch accepts the call. */
-  readonly epoch?: string | undefined;
-  /** The deadline in milliseconds from now, if there is one. */
-  readonly timeoutMs?: number | undefined;
+export type Sending = CallMetadata & {
   readonly signal?: AbortSignal | undefined;
   /** The client that is charged while a long response is decoded. */
   readonly caller?: Caller | undefined;

@@ -2,9 +2,9 @@ import { on } from 'node:events';
 import { onAbort } from '@muster/base';
 import type { Method } from '@muster/etcd';
 import type { EtcdCallOptions } from '@muster/kv';
-import { CallFailure } from './call-failure.ts';
 import type { CallSender } from './call-sender.ts';
 import type { GrpcCall } from './grpc/call.ts';
+import { CallFailure } from './grpc/call-failure.ts';
 
 /**
  * Yields the responses of a server stream, reading no faster than they are consumed. The stream opens on the first

@@ -1,8 +1,8 @@
 import { getScheduler } from '@muster/admission';
 import { type Clock, IntegerMap, type Timer } from '@muster/base';
 import type { WatchMessage, WatchStreamRequest } from '@muster/etcd';
-import { type CallFailure, connectionDropped } from './call-failure.ts';
 import type { GrpcCall } from './grpc/call.ts';
+import { type CallFailure, connectionDropped } from './grpc/call-failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { RemoteWatch } from './remote-watch.ts';
 

@@ -3,8 +3,8 @@ import { ERRORS, GrpcCode, type KvError } from '@muster/contract';
 import { METHODS } from '@muster/etcd';
 import type { EtcdCallOptions } from '@muster/kv';
 import type { EndpointBalancer } from './balancer.ts';
-import { CallFailure } from './call-failure.ts';
 import type { EndpointChannel } from './channel.ts';
+import { CallFailure } from './grpc/call-failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { ClientCredentials, EtcdConnectOptions } from './options.ts';
 

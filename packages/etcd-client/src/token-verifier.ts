@@ -1,8 +1,8 @@
 import { addRecent, type Clock, waitAtMost } from '@muster/base';
 import { ERRORS, GrpcCode } from '@muster/contract';
 import { METHODS } from '@muster/etcd';
-import { CallFailure } from './call-failure.ts';
 import { type EndpointChannel, PROBE } from './channel.ts';
+import { CallFailure } from './grpc/call-failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { Sending } from './options.ts';
 

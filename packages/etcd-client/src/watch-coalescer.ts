@@ -2,7 +2,7 @@
 import type { BudgetShare, MemoryBudget } from '@muster/admission';
 import { EMPTY_BYTES } from '@muster/base';
 import type { ResponseHeader, WatchResponse, WatchSink } from '@muster/kv';
-import type { CallFailure } from './call-failure.ts';
+import type { CallFailure } from './grpc/call-failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import { countBytes, type EventsResponse, type RemoteWatch } from './remote-watch.ts';
 

@@ -24,11 +24,12 @@ const OF_SERVERS = [...FOR_OTHERS, 'apps/server/src/config/flags', 'packages/mem
 const OF_CTL = 'apps/cli/src/commands/root.ts';
 const GRPC = ['/@grpc/', '/@bufbuild/'];
 const NEVER = [NODES_UNDICI, 'child_process', 'worker_threads'];
+const OF_SOCKETS = '/undici/lib/web/websocket/';
 
 const OVER_HTTP: Budget = {
   filesMax: 32,
   kilobytesMax: 1300,
-  sources: [...OF_SERVERS, ...GRPC, '/node_modules/semver/', '/undici/lib/web/websocket/'],
+  sources: [...OF_SERVERS, ...GRPC, '/node_modules/semver/', OF_SOCKETS],
   builtins: [...NEVER, 'crypto', 'tls', 'http2', 'zlib'],
 };
 
@@ -47,7 +48,7 @@ const BUDGETS: Readonly<Record<string, Budget>> = {
   },
   'ctl service list': OVER_HTTP,
   'ctl config get orders': OVER_HTTP,
-  'url orders': { ...OVER_HTTP, sources: [...OVER_HTTP.sources, OF_CTL] },
+  'url orders': { ...OVER_HTTP, sources: [...OF_SERVERS, ...GRPC, OF_CTL, OF_SOCKETS] },
 };
 
 let cluster: MusterCluster;

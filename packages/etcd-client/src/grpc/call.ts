@@ -4,14 +4,14 @@ import { GrpcCode } from '@muster/contract';
 import { encodeFramed, type ProtoCodec } from '@muster/etcd';
 import { MessageReader } from '@muster/etcd/message-reader';
 import { type ClientConnection, type ClientStream, Http2Code, type ResponseListener } from '@muster/http2';
-import { CallFailure, canceled, deadlineExceeded, undecodable } from '../call-failure.ts';
+import { CallFailure, canceled, deadlineExceeded, undecodable } from './call-failure.ts';
 import { findField, fromClosedStream, fromHttpStatus, readStatus } from './status.ts';
 import { backgroundTimers } from './timers.ts';
 
 /** A response is charged once it is complete, and to the client that has asked for it. */
 const UNCHARGED = { hold: () => true };
 
-export type CallDescription<Request, Response> = {
+type CallDescription<Request, Response> = {
   /** The encoded headers. */
   readonly head: Buffer;
   readonly request: ProtoCodec<Request>;

@@ -4,10 +4,13 @@ import { isIP } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import { onAbort, type Timer } from '@muster/base';
 import { type ClientConnection, connectHttp2 } from '@muster/http2';
-import type { MemberEndpoint } from '../endpoint.ts';
-import { CLIENT_LIMITS } from '../limits.ts';
+import type { MemberEndpoint } from './endpoint.ts';
 import { backgroundTimers } from './timers.ts';
 
+/** An attempt to connect is given up after this long, as in gRPC's own clients. */
+const CONNECT_TIMEOUT_MS = 20_000;
+/** If an address of a host has not answered for this long, the next one is tried beside it (RFC 8305). */
+const NEXT_ADDRESS_MS = 250;
 /** One connection carries all calls to its member, however many of them are canceled. */
 const RESETS_MAX = Number.POSITIVE_INFINITY;
 
@@ -19,7 +22,7 @@ export function findAddresses({ host, socketPath }: MemberEndpoint): Promise<rea
   );
 }
 
-export type Dialing = {
+type Dialing = {
   readonly endpoint: MemberEndpoint;
   /** The endpoint's addresses, in the order in which they are tried. */
   readonly addresses: readonly string[];
@@ -56,14 +59,14 @@ export function dial(
     const host = untried.shift();
     if (host === undefined) return attempts.size === 0 ? finish() : undefined;
 
-    const attempt = connectHttp2({ ...endpoint, host, tls }, CLIENT_LIMITS.connectTimeoutMs, RESETS_MAX);
+    const attempt = connectHttp2({ ...endpoint, host, tls }, CONNECT_TIMEOUT_MS, RESETS_MAX);
     attempts.add(attempt);
     attempt.once('ready', () => finish(attempt));
     attempt.once('close', () => {
       attempts.delete(attempt);
       tryNext();
     });
-    delay = backgroundTimers.schedule(CLIENT_LIMITS.nextAddressMs, tryNext);
+    delay = backgroundTimers.schedule(NEXT_ADDRESS_MS, tryNext);
   };
 
   const stopListening = onAbort(signal, () => finish());

@@ -15,10 +15,10 @@ import { GrpcCode } from '@muster/contract';
 import { encodeFramed, METHODS, NO_HEADER } from '@muster/etcd';
 import type { ClientConnection } from '@muster/http2';
 import { temporaryDirectory } from '../../../../test/support/at-exit.ts';
-import { parseEndpoint } from '../endpoint.ts';
 import type { EtcdConnectOptions } from '../options.ts';
 import { connectEtcd } from '../remote-etcd.ts';
 import { dial } from './dial.ts';
+import { parseEndpoint } from './endpoint.ts';
 
 const BOUNDED = { timeout: 30_000 };
 const PUT = { key: Uint8Array.of(1) };

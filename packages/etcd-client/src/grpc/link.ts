@@ -2,20 +2,20 @@ import type { ConnectionOptions } from 'node:tls';
 import { backoffDelayMs, type Timer } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import type { ClientConnection } from '@muster/http2';
-import { CallFailure } from '../call-failure.ts';
-import type { MemberEndpoint } from '../endpoint.ts';
-import { CLIENT_LIMITS } from '../limits.ts';
 import type { GrpcCall } from './call.ts';
+import { CallFailure } from './call-failure.ts';
 import { dial, findAddresses } from './dial.ts';
+import type { MemberEndpoint } from './endpoint.ts';
 import { keepPinging } from './pings.ts';
 import { backgroundTimers } from './timers.ts';
 
-const RECONNECT = { firstMs: CLIENT_LIMITS.reconnectFirstMs, maxMs: CLIENT_LIMITS.reconnectMaxMs } as const;
+/** The delays between failed attempts to connect. */
+const RECONNECT = { firstMs: 100, maxMs: 3_000 } as const;
 
 /** A connection has `opened`, the open one is `lost` for new calls, or an attempt to connect has `failed`. */
 export type LinkChange = 'opened' | 'lost' | 'failed';
 
-export type LinkOptions = {
+type LinkOptions = {
   readonly endpoint: MemberEndpoint;
   /** Is asked before each attempt to connect. It returns `undefined` for an endpoint without TLS. */
   readonly getTls: () => ConnectionOptions | undefined;

@@ -1,8 +1,7 @@
 /** Encodes the headers of a call. */
 import { ANY_EPOCH, EPOCH_METADATA, GrpcCode, IMPERSONATE_METADATA } from '@muster/contract';
 import { encodeHeaders } from '@muster/http2';
-import { CallFailure } from '../call-failure.ts';
-import type { Sending } from '../options.ts';
+import { CallFailure } from './call-failure.ts';
 
 /** etcd's own clients send this metadata, and servers count requests by it. */
 const CLIENT_API_VERSION = '3.5';
@@ -11,9 +10,26 @@ const HEAD_BYTES_MAX = 64 * 1024;
 /** `grpc-timeout` has at most eight digits. */
 const TIMEOUT_MAX = 99_999_999;
 
+/** What the headers of a call tell the server. */
+export type CallMetadata = {
+  readonly token?: string | undefined;
+  readonly impersonate?: string | undefined;
+  readonly requireLeader?: boolean | undefined;
+  readonly calls?: false | undefined;
+  /** If set, only the store with this epoch accepts the call. */
+  readonly epoch?: string | undefined;
+  /** The deadline in milliseconds from now, if there is one. */
+  readonly timeoutMs?: number | undefined;
+};
+
 /** Throws if the metadata cannot be sent. */
-export function encodeRequestHead(scheme: string, authority: string, path: string, sending: Sending): Buffer {
-  const { token = '', impersonate, requireLeader, calls, epoch = ANY_EPOCH, timeoutMs } = sending;
+export function encodeRequestHead(
+  scheme: string,
+  authority: string,
+  path: string,
+  metadata: CallMetadata,
+): Buffer {
+  const { token = '', impersonate, requireLeader, calls, epoch = ANY_EPOCH, timeoutMs } = metadata;
   const headers = ['content-type', 'application/grpc', 'te', 'trailers'];
   headers.push('client-api-version', CLIENT_API_VERSION, EPOCH_METADATA, epoch);
   if (impersonate !== undefined) {

@@ -2,7 +2,7 @@
 import { orElse } from '@muster/base';
 import { DETAIL_METADATA, GrpcCode } from '@muster/contract';
 import { type ClientStream, Http2Code } from '@muster/http2';
-import { CallFailure, connectionDropped, RESPONSE_LOST } from '../call-failure.ts';
+import { CallFailure, connectionDropped, RESPONSE_LOST } from './call-failure.ts';
 
 /** etcd reports this as an unknown error if it loses its leader just before a write. The write is not in any log. */
 const PROPOSAL_DROPPED = 'raft proposal dropped';
