@@ -1,9 +1,6 @@
 import { type Clock, longTimers, type Timer } from '@muster/base';
 import { deferWork } from './deferred-work.ts';
 
-/** Node has this function since 23.9. */
-const { threadCpuUsage } = process as { readonly threadCpuUsage?: () => NodeJS.CpuUsage };
-
 const timers = longTimers(
   (run, delayMs) => setTimeout(run, delayMs),
   (handle) => clearTimeout(handle),
@@ -20,8 +17,8 @@ export class NodeClock implements Clock {
   }
 
   busyMs(): number {
-    const used = threadCpuUsage?.();
-    return used === undefined ? performance.now() : (used.user + used.system) / 1000;
+    const { user, system } = process.threadCpuUsage();
+    return (user + system) / 1000;
   }
 
   schedule(delayMs: number, run: () => void): Timer {
