@@ -1,7 +1,7 @@
 openapi: 3.1.0
 info:
   title: Muster gateway
-  version: 1.0.0-rc.3
+  version: 1.0.0-rc.4
   summary: Keys, leases, services and watches over plain HTTP.
   description: |
     Each key has one value, the store's revision increases with every change, and services register under leases. etcd
