@@ -25,12 +25,22 @@ import type { Case, Scene } from './case.ts';
 import { type Bench, CAPPED, type Cost, MEMORY_CAP_MIB, measure, waitUntilQuiet } from './meter.ts';
 import { CONFIG_SCENES } from './scenes/configs.ts';
 import { KEYS } from './scenes/keys.ts';
+import { LAYER_SCENES } from './scenes/layers.ts';
+import { SECRET_SCENES } from './scenes/secrets.ts';
 import { SERVICE_SCENES } from './scenes/services.ts';
 import { STARTS } from './scenes/starts.ts';
 import { UP_SCENES } from './scenes/up.ts';
 import { findGrowth, formatTable, listRows, RATIO_MAX, type Result } from './table.ts';
 
-const SCENES = [STARTS, ...CONFIG_SCENES, ...SERVICE_SCENES, KEYS, ...UP_SCENES];
+const SCENES = [
+  STARTS,
+  ...CONFIG_SCENES,
+  ...LAYER_SCENES,
+  ...SECRET_SCENES,
+  ...SERVICE_SCENES,
+  KEYS,
+  ...UP_SCENES,
+];
 
 const { values: flags } = parseArgs({
   options: {

@@ -4,28 +4,7 @@ import { join } from 'node:path';
 import { post } from '../../servers.ts';
 import { admin, type Case, ctl, curl, page, type Scene, sdk, socket } from '../case.ts';
 import { numbered, put, times } from './requests.ts';
-
-const toField = (i: number) => numbered('FIELD_', i);
-const lastField = (size: number) => toField(size - 1);
-
-type Fields = readonly (readonly [name: string, value: string])[];
-const toLines = (separator: string) => (fields: Fields) =>
-  fields.map(([name, value]) => `${name}${separator}"${value}"\n`).join('');
-
-const FORMATS = {
-  yaml: toLines(': '),
-  env: toLines('='),
-  json: (fields: Fields) => JSON.stringify(Object.fromEntries(fields), null, 2),
-  toml: toLines(' = '),
-  properties: toLines('='),
-  text: toLines(' '),
-};
-type Format = keyof typeof FORMATS;
-
-/** Each version changes every tenth field, which includes the last. */
-function writeText(format: Format, size: number, version: number): string {
-  return FORMATS[format](times(size, (i) => [toField(i), `value ${i} ${i % 10 === 9 ? version : 0}`]));
-}
+import { FORMATS, type Format, lastField, toField, writeText } from './texts.ts';
 
 const publish = (url: string, name: string, format: Format, text: string) =>
   put(url, `/v1/configs/${name}?format=${format}&now=true`, text);
@@ -139,8 +118,45 @@ const LONG_HISTORY: Scene = {
   ],
 };
 
+const FOLDERS = ['command', 'rest', 'sdk'];
+const applyOne = (owner: string) =>
+  JSON.stringify({ owner, files: [{ name: `${owner}/kept`, format: 'json', text: '{"rate":20}' }] });
+const lastIn = (folder: string) => (size: number) => `${folder}/${lastName(size)}`;
+const DELETED = curl('/v1/configs?deleted=true&prefix=sdk/&limit=1000');
+
+/** Each interface has a folder, all of whose files have gone since it was applied. */
+const REMOVED_FILES: Scene = {
+  name: 'removed files',
+  sizes: [100, 1000],
+  async prepare({ url, folder, size }) {
+    const text = writeText('yaml', FIELDS_OF_A_FILE, 1);
+    for (const owner of FOLDERS) {
+      const files = times(size, (i) => ({ name: `${owner}/${toName(i)}`, format: 'yaml', text }));
+      await post(url, '/v1/configs', { owner, files }, 120_000);
+    }
+    mkdirSync(join(folder, 'config'));
+    writeFileSync(join(folder, 'config/kept.json'), '{"rate":20}');
+  },
+  cases: [
+    ['apply', 'command', ctl('config apply config --owner command'), lastIn('command')],
+    ['apply', 'REST', curl('/v1/configs', `--json '${applyOne('rest')}'`), lastIn('rest')],
+    ['apply', 'SDK', admin(`configs.apply(${applyOne('sdk')})`), lastIn('sdk')],
+    ['list', 'REST', DELETED, 'sdk/app'],
+    [
+      'list',
+      'SDK',
+      admin(`configs.list({ deleted: true, prefix: 'sdk/', limit: 1000 })`),
+      'sdk/app',
+      DELETED,
+    ],
+    ['list', 'command', ctl('config list --deleted'), lastIn('sdk')],
+    ['list', 'console', page('#/config?deleted=1'), `command/${toName(0)}`],
+  ],
+};
+
 export const CONFIG_SCENES = [
   ...(Object.keys(FORMATS) as Format[]).map(buildLargeFile),
   MANY_FILES,
   LONG_HISTORY,
+  REMOVED_FILES,
 ];

@@ -51,6 +51,10 @@ const ONE_SERVICE: Scene = {
   ],
 };
 
+const BY_PREFIX = curl('/v1/instances?service=s0*');
+const WATCH_BY_PREFIX = follow(curl('/v1/watch?service=s0*&snapshot=true'));
+const LIST_BY_PREFIX = curl('/v1/services?prefix=s0');
+
 const MANY_SERVICES: Scene = {
   name: 'instances of many services',
   sizes: SIZES,
@@ -61,6 +65,26 @@ const MANY_SERVICES: Scene = {
     ['list', 'SDK', sdk('print(await muster.services.names())'), lastService, SERVICES],
     ['list', 'command', ctl('service list'), lastService, SERVICES],
     ['list', 'console', page('#/services'), toService(0)],
+    ['list by prefix', 'REST', LIST_BY_PREFIX, lastService],
+    ['list by prefix', 'SDK', admin(`listServices({ prefix: 's0' })`), lastService, LIST_BY_PREFIX],
+    ['list by prefix', 'command', ctl(`service list 's0*'`), lastService, LIST_BY_PREFIX],
+    ['discover by prefix', 'REST', BY_PREFIX, lastId],
+    [
+      'discover by prefix',
+      'WebSocket',
+      socket({ sel: { service: { name: 's0*' } }, snapshot: true }),
+      lastId,
+      WATCH_BY_PREFIX,
+    ],
+    [
+      'discover by prefix',
+      'SDK',
+      sdk(`print((await muster.services.discover('s0*')).instances)`),
+      lastId,
+      BY_PREFIX,
+    ],
+    ['watch by prefix', 'REST', WATCH_BY_PREFIX, lastId],
+    ['watch by prefix', 'command', follow(ctl(`service watch 's0*'`)), lastId, WATCH_BY_PREFIX],
     ['status', 'command', ctl('service status'), lastService],
     ['events', 'command', ctl('events'), 'registered', curl('/v1/events')],
     ['events', 'console', page('#/history'), 'registered'],

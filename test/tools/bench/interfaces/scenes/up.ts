@@ -59,4 +59,19 @@ const SERVICES: Scene = {
   cases: [['up', 'command', follow(up('muster.yaml')), 'All services are up']],
 };
 
-export const UP_SCENES = [VARIABLES, SERVICES];
+const WORKERS: Scene = {
+  name: 'workers and jobs',
+  sizes: [10, 100],
+  async prepare({ folder, size }) {
+    // Each worker waits for a job of its own.
+    const describe = (i: number) => {
+      if (i % 2 === 0) return [toService(i), { command: ['true'], job: true }];
+      return [toService(i), { command: ['sleep', 'infinity'], worker: true, depends_on: [toService(i - 1)] }];
+    };
+    const services = Object.fromEntries(times(size, describe));
+    writeFileSync(join(folder, 'muster.yaml'), stringify({ services }));
+  },
+  cases: [['up', 'command', follow(up('muster.yaml')), 'All services are up']],
+};
+
+export const UP_SCENES = [VARIABLES, SERVICES, WORKERS];
