@@ -1,6 +1,6 @@
 /** The programs that tests take from PyPI, because Debian lacks them. They live in virtual environments. */
 import { execFile } from 'node:child_process';
-import { existsSync, globSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, globSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -16,7 +16,9 @@ class VirtualEnvironment {
   readonly #stamp: string;
 
   constructor(name: string, requirements: readonly string[]) {
-    this.home = join(ROOT, 'node_modules/.cache/muster-test', name);
+    const home = join(ROOT, 'node_modules/.cache/muster-test', name);
+    // A clone may share the environments of another by a link.
+    this.home = existsSync(home) ? realpathSync(home) : home;
     this.#requirements = requirements.map((path) => join(ROOT, path));
     this.#stamp = join(this.home, 'installed.txt');
   }
