@@ -171,3 +171,7 @@ test('a job reads the terminal, and may take Ctrl-C more than once', async (t) =
   terminal.stdin.write('an answer\n');
   await shows(/got an answer/);
 });
+
+test("the command's exit code is that of the job", async () => {
+  assert.equal(await start('lock', 'failing', '--', 'sh', '-c', 'exit 7').exited, 'exit code 7');
+});

@@ -97,9 +97,8 @@ function waitForFailure(child: ChildProcess): Promise<CommandFailure | undefined
       resolve(new CommandFailure(`exec: ${JSON.stringify(child.spawnfile)}: ${reason}`));
     });
     child.once('exit', (code, signal) => {
-      resolve(
-        code === 0 ? undefined : new CommandFailure(signal ? `signal: ${signal}` : `exit status ${code}`),
-      );
+      if (code === null) resolve(new CommandFailure(`signal: ${signal}`));
+      else resolve(code === 0 ? undefined : new CommandFailure(`exit status ${code}`, code));
     });
   });
 }
