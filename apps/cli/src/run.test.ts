@@ -32,6 +32,7 @@ async function command(
       concurrency: {} as never,
       rangeStream,
       mayUse: () => true,
+      describeOutage: () => undefined,
       options: () => ({}),
       close: () => undefined,
     }),

@@ -199,8 +199,10 @@ export class UpstreamEtcd {
         this.isMuster = status?.header.epoch !== undefined;
         await this.#fetchVersion().catch(() => {});
         this.#reached({});
-      } else if (this.#reachable !== false)
-        this.#log.warn({ error: (error as Error).message }, 'the cluster is unreachable');
+      } else if (this.#reachable !== false) {
+        const cause = this.remote.describeOutage() ?? (error as Error).message;
+        this.#log.warn({ error: cause }, 'the cluster is unreachable');
+      }
       this.#reachable = isAuthError(error);
     }
     await this.#refuseGrpcProxy();

@@ -99,12 +99,17 @@ export class EndpointBalancer {
     }
   }
 
-  #unreachable(): CallFailure {
-    const urls = this.#channels
-      .map(({ endpoint, ready }) =>
-        ready ? `${endpoint.url} (not known to serve this cluster)` : endpoint.url,
-      )
-      .join(', ');
-    return new CallFailure(GrpcCode.UNAVAILABLE, `no connection to any of ${urls}`, true);
+  /** Returns the message for a time at which no endpoint can be used. */
+  describeEndpoints(): string {
+    return `no connection to any of ${this.#channels.map(describeUnusable).join(', ')}`;
   }
+
+  #unreachable(): CallFailure {
+    return new CallFailure(GrpcCode.UNAVAILABLE, this.describeEndpoints(), true);
+  }
+}
+
+function describeUnusable({ endpoint, ready, connectFailure }: EndpointChannel): string {
+  const reason = ready ? 'not known to serve this cluster' : connectFailure;
+  return reason === undefined ? endpoint.url : `${endpoint.url} (${reason})`;
 }

@@ -93,6 +93,11 @@ export class EndpointChannel {
     });
   }
 
+  /** Why the latest attempt to connect has failed, unless there has been a connection since. */
+  get connectFailure(): string | undefined {
+    return this.#link.failure;
+  }
+
   /** True while the connection is known to be open. */
   get ready(): boolean {
     return this.#ready;

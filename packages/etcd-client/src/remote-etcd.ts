@@ -79,6 +79,11 @@ export class RemoteEtcd {
     return this.#main.balancer.channels.some(({ ready }) => ready);
   }
 
+  /** Says why each endpoint cannot be reached, unless one is connected. */
+  describeOutage(): string | undefined {
+    return this.connected ? undefined : this.#main.balancer.describeEndpoints();
+  }
+
   /** Resolves with a connected endpoint that is `etcd grpc-proxy`, if there is one. */
   async findGrpcProxy(): Promise<string | undefined> {
     const { channels } = this.#main.balancer;

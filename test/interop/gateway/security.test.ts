@@ -133,8 +133,12 @@ test('over TLS: with the right certificates, and with none of the wrong ones', {
     assert.equal(await reads({ ca: pem(ca.cert), ...own, serverName: 'etcd.internal' }), 0);
     assert.equal(await reads({ ...own, insecureSkipVerify: true }), 0);
     const no = refused('UNAVAILABLE');
-    await assert.rejects(reads({ ca: pem(ca.cert), ...own, serverName: 'elsewhere' }), no);
-    await assert.rejects(reads({ ca: pem(other.cert), ...own }), no);
+    const because = (message: RegExp) => ({ code: 'UNAVAILABLE', message });
+    await assert.rejects(
+      reads({ ca: pem(ca.cert), ...own, serverName: 'elsewhere' }),
+      because(/ALTNAME_INVALID/),
+    );
+    await assert.rejects(reads({ ca: pem(other.cert), ...own }), because(/UNABLE_TO_(VERIFY|GET_ISSUER)/));
     await assert.rejects(reads({ ca: pem(ca.cert) }), no);
     await assert.rejects(reads({ ca: pem(ca.cert), cert: pem(stranger.cert), key: pem(stranger.key) }), no);
     await assert.rejects(reads(undefined), no);

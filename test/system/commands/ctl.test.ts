@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { it } from 'node:test';
+import { Child } from '../../support/child.ts';
+import { freePorts } from '../../support/ports.ts';
 import { MUSTERD } from '../../support/programs.ts';
+import { until } from '../../support/until.ts';
 
 it('says what is wrong with the file of a password', () => {
   for (const [file, expected] of [
@@ -23,4 +26,13 @@ it('names itself as it is called, and completes the one word that stands for it'
     spawnSync(process.execPath, [MUSTERD, 'ctl', ...args], { encoding: 'utf8' }).stdout;
   assert.match(ctl('--help'), /musterd ctl/);
   assert.match(ctl('completion', 'bash'), /^complete .* musterctl$/m);
+});
+
+it('says why a watch has not begun', async (t) => {
+  const [port] = await freePorts(1);
+  const flags = [`--endpoints=127.0.0.1:${port}`, '--dial-timeout=200ms'];
+  const watch = new Child(process.execPath, [MUSTERD, 'ctl', ...flags, 'watch', 'a']);
+  t.after(() => watch.stop('SIGKILL'));
+  await until(() => /^Warning: no connection to any of .*; the watch begins/.test(watch.output));
+  assert.equal(watch.process.exitCode, null);
 });

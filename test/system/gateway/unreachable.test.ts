@@ -33,5 +33,6 @@ test('a gateway that has never reached its cluster does not wait for a connectio
   const resolver = new Resolver({ timeout: 30_000 });
   resolver.setServers([`127.0.0.1:${dnsPortIn(gateway.output)}`]);
   await assert.rejects(resolver.resolve4('orders.muster'), { code: 'ESERVFAIL' });
+  await until(() => /\(ECONNREFUSED\).*the cluster is unreachable/.test(gateway.output));
   await until(() => /no connection to any of.*a DNS query got SERVFAIL/.test(gateway.output));
 });

@@ -7,7 +7,10 @@ import type { Io } from '../process/io.ts';
 import { readPassword } from '../process/password-prompt.ts';
 
 /** A connection to a cluster. */
-export type EtcdClient = Pick<RemoteEtcd, 'api' | 'concurrency' | 'rangeStream' | 'mayUse'> & {
+export type EtcdClient = Pick<
+  RemoteEtcd,
+  'api' | 'concurrency' | 'rangeStream' | 'mayUse' | 'describeOutage'
+> & {
   /** Returns options that limit a call to --command-timeout. Long calls pass only a signal instead. */
   options(signal?: AbortSignal): EtcdCallOptions;
   close(): void | Promise<void>;
@@ -83,6 +86,7 @@ export async function connectTo(spec: ConnectSpec, globals: Globals, io: Io): Pr
     concurrency: remote.concurrency,
     rangeStream: (request, options) => remote.rangeStream(request, options),
     mayUse: (url) => remote.mayUse(url),
+    describeOutage: () => remote.describeOutage(),
     options: (signal) => (signal ? { timeoutMs, signal } : { timeoutMs }),
     close: () => remote.close(),
   };

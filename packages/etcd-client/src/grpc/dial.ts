@@ -31,17 +31,23 @@ type Dialing = {
   readonly signal: AbortSignal;
 };
 
+/** Says in a few words why an attempt has failed. Clients of a gateway see it, so it has no text of the server or its certificate. */
+function describeFailure({ hasTimedOut, socketError }: ClientConnection): string {
+  return hasTimedOut ? 'no answer' : (socketError?.code ?? 'no answer in HTTP/2');
+}
+
 /**
- * Calls `done` once, without a connection if all addresses have failed. An address counts only when it has spoken HTTP/2, because
+ * Calls `done` once, with the connection or with the reason why the last address has failed. An address counts only when it has spoken HTTP/2, because
  * a name may stand for several members, and a frozen one still accepts connections.
  */
 export function dial(
   { endpoint, addresses, tls, signal }: Dialing,
-  done: (connection?: ClientConnection) => void,
+  done: (outcome: ClientConnection | string) => void,
 ): void {
   const untried = [...addresses];
   const attempts = new Set<ClientConnection>();
   let delay: Timer | undefined;
+  let failure = 'the name has no address';
   let isDone = false;
 
   const finish = (winner?: ClientConnection): void => {
@@ -50,7 +56,7 @@ export function dial(
     stopListening();
     if (delay) backgroundTimers.cancel(delay);
     for (const attempt of attempts) if (attempt !== winner) attempt.destroy();
-    done(winner);
+    done(winner ?? failure);
   };
 
   const tryNext = (): void => {
@@ -64,6 +70,7 @@ export function dial(
     attempt.once('ready', () => finish(attempt));
     attempt.once('close', () => {
       attempts.delete(attempt);
+      failure = describeFailure(attempt);
       tryNext();
     });
     delay = backgroundTimers.schedule(NEXT_ADDRESS_MS, tryNext);

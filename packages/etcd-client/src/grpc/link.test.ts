@@ -174,7 +174,8 @@ test('an address that accepts connections but is silent does not hide the next o
 
   const endpoint = parseEndpoint(`members:${port}`);
   const dialing = { endpoint, addresses: ['127.0.0.2', '127.0.0.1'], tls: undefined, signal: t.signal };
-  const connection = await new Promise<ClientConnection | undefined>((resolve) => dial(dialing, resolve));
-  assert.equal(connection?.socket.remoteAddress, '127.0.0.1');
+  const connection = await new Promise<ClientConnection | string>((resolve) => dial(dialing, resolve));
+  assert.ok(typeof connection !== 'string', String(connection));
+  assert.equal(connection.socket.remoteAddress, '127.0.0.1');
   connection.destroy();
 });

@@ -43,6 +43,7 @@ export class GrpcLink {
   #addresses: readonly string[] = [];
   /** The failed attempts since the last connection. */
   #failures = 0;
+  #failure: string | undefined;
   #retry: Timer | undefined;
   #keepaliveTimeMs: number;
 
@@ -50,6 +51,11 @@ export class GrpcLink {
     this.#options = options;
     this.#keepaliveTimeMs = options.keepaliveTimeMs;
     this.#connect();
+  }
+
+  /** Why the latest attempt to connect has failed, unless there has been a connection since. */
+  get failure(): string | undefined {
+    return this.#failure;
   }
 
   /** Without a connection the call fails, so that it never goes to a server that the balancer has not checked. */
@@ -76,7 +82,7 @@ export class GrpcLink {
   };
 
   #connect(): void {
-    this.#dial().catch(() => this.#retryLater());
+    this.#dial().catch((error: NodeJS.ErrnoException) => this.#retryLater(error.code ?? error.name));
   }
 
   /** Rejects if Node refuses the address or the options. */
@@ -88,11 +94,14 @@ export class GrpcLink {
     if (found.length > 0) this.#addresses = found;
 
     const dialing = { endpoint, addresses: this.#addresses, tls: getTls(), signal };
-    dial(dialing, (connection) => (connection ? this.#use(connection) : this.#retryLater()));
+    dial(dialing, (outcome) =>
+      typeof outcome === 'string' ? this.#retryLater(outcome) : this.#use(outcome),
+    );
   }
 
-  #retryLater(): void {
+  #retryLater(failure: string): void {
     if (this.#closing.signal.aborted) return;
+    this.#failure = failure;
     const delayMs = backoffDelayMs(RECONNECT, this.#failures++, { float: Math.random });
     this.#retry = backgroundTimers.schedule(delayMs, () => this.#connect());
     this.#options.onChange('failed');
@@ -101,6 +110,7 @@ export class GrpcLink {
   #use(connection: ClientConnection): void {
     this.#connection = connection;
     this.#failures = 0;
+    this.#failure = undefined;
 
     const { socket } = connection;
     socket.unref();

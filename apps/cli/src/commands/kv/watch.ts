@@ -3,6 +3,7 @@ import type { EtcdClient } from '../../client/connect.ts';
 import { parseKeyRange } from '../../client/key-range.ts';
 import { watchMessages } from '../../client/watch-iterator.ts';
 import type { FlagValues } from '../../flags/flag.ts';
+import { callTimeoutMs } from '../../flags/globals.ts';
 import type { RunVerb, VerbCall } from '../../parser/command.ts';
 import { parseLine } from '../../parser/parse.ts';
 import { goQuote } from '../../print/go-text.ts';
@@ -21,8 +22,19 @@ type WatchArguments = { readonly request: WatchRequest; readonly program: Progra
 export const watch: RunVerb<typeof WATCH_FLAGS> = async (call) => {
   if (call.flags.interactive) return interactive(call);
   const wanted = parseWatchArguments(call.args, call.dashAt, call.flags, call.io.env);
-  await follow(call, await call.connect(), wanted);
+  await follow(call, await connectOrWarn(call), wanted);
 };
+
+/** A watch waits for its cluster however long that takes, and would meanwhile look like one that has no events. */
+async function connectOrWarn(call: WatchCall): Promise<EtcdClient> {
+  const client = await call.connect();
+  const warn = (): void => {
+    const outage = client.describeOutage();
+    if (outage !== undefined) call.io.err(`Warning: ${outage}; the watch begins when there is one\n`);
+  };
+  setTimeout(warn, callTimeoutMs(call.globals['dial-timeout'])).unref();
+  return client;
+}
 
 /** Takes key and range end from the arguments before `--` or from the environment, and the program from the rest. */
 function parseWatchArguments(
@@ -85,7 +97,7 @@ async function runFor(program: NonNullable<Program>, event: Event, revision: num
 
 /** All interactive watches share one connection. An invalid line is reported and skipped. */
 async function interactive(call: WatchCall): Promise<void> {
-  const client = await call.connect();
+  const client = await connectOrWarn(call);
   const handles: WatchHandle[] = [];
   const running: Promise<void>[] = [];
   let failed: unknown;
