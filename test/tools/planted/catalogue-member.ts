@@ -94,6 +94,8 @@ export const MEMBER: readonly Planted[] = [
           "    if (this.#member.raft.role !== 'leader') this.#queue.push(...this.pending.lostBefore(this.#member.raft.term + 1));\n    if (this.#unsent.length === 0) return;\n",
       },
     ],
+    // The oracle of leases would often be the first to notice the repeated command.
+    options: ['--workloads', 'register'],
     oracle: ['linearizability', 'durability'],
   },
   {
