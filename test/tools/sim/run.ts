@@ -199,7 +199,7 @@ class Run {
     const member = this.#cluster.node(id)?.member;
     if (!member || member.applied === 0) return;
     const known = this.#hashes.get(member.applied);
-    const hash = member.machine.storeHash();
+    const hash = hashStore(member);
     if (known && known.hash !== hash) {
       throw new Violation('store-hash', `m${id} and m${known.id} differ at entry ${member.applied}`);
     }
@@ -235,6 +235,15 @@ class Run {
         ...faults,
       },
     };
+  }
+}
+
+/** A hash reads every record, so it may be the first to meet a damaged one. */
+function hashStore({ id, machine }: Member): number | string {
+  try {
+    return machine.storeHash();
+  } catch (error) {
+    throw new Violation('store-hash', `the state of m${id} cannot be read: ${(error as Error).message}`);
   }
 }
 
