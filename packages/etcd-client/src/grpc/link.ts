@@ -42,7 +42,7 @@ export class GrpcLink {
   /** The latest answer of the name server, which is also used while that fails. */
   #addresses: readonly string[] = [];
   /** The failed attempts since the last connection. */
-  #failures = 0;
+  #failedAttempts = 0;
   #failure: string | undefined;
   #retry: Timer | undefined;
   #keepaliveTimeMs: number;
@@ -102,14 +102,14 @@ export class GrpcLink {
   #retryLater(failure: string): void {
     if (this.#closing.signal.aborted) return;
     this.#failure = failure;
-    const delayMs = backoffDelayMs(RECONNECT, this.#failures++, { float: Math.random });
+    const delayMs = backoffDelayMs(RECONNECT, this.#failedAttempts++, { float: Math.random });
     this.#retry = backgroundTimers.schedule(delayMs, () => this.#connect());
     this.#options.onChange('failed');
   }
 
   #use(connection: ClientConnection): void {
     this.#connection = connection;
-    this.#failures = 0;
+    this.#failedAttempts = 0;
     this.#failure = undefined;
 
     const { socket } = connection;
