@@ -83,11 +83,14 @@ for (const [what, listener] of Object.entries(LAST_LISTENERS)) {
         import { beforeEnd, closeAtEnd, onShutdown } from '${MODULE}';
         import * as copy from '${MODULE}?copy';
         const signal = '${signal}';
-        const end = () => process.kill(process.pid, signal) && console.log('raised');
+        // The drain is then over before Node dispatches the signal, as on a busy machine.
+        const stall = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50);
+        const end = () => process.kill(process.pid, signal) && stall() && console.log('raised');
         closeAtEnd(process, async () => {});
-        onShutdown([signal], (cut) => sleep(100).then(() => console.log(cut.aborted ? 'cut' : 'drained')));
-        beforeEnd([signal], async () => console.log('last'));
-        copy.onShutdown([signal], () => sleep(200).then(() => console.log('copy')));
+        onShutdown([signal], (cut) => sleep(20).then(() => console.log(cut.aborted ? 'cut' : 'drained')));
+        const last = Promise.withResolvers();
+        beforeEnd([signal], async () => last.resolve(console.log('last')));
+        copy.onShutdown([signal], () => last.promise.then(() => sleep(20)).then(() => console.log('copy')));
         ${listener}`;
       assert.deepEqual(await stopped(code, signal), ['ready\nraised\ndrained\nlast\ncopy\n', signal]);
     });

@@ -1,6 +1,6 @@
 import cluster from 'node:cluster';
 import { constants } from 'node:os';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as endIteration, setTimeout as sleep } from 'node:timers/promises';
 import { SAME_SIGNAL_MS } from '@muster/base';
 import { MusterError } from '../../core/errors.ts';
 import type { Off } from '../../core/events.ts';
@@ -208,8 +208,18 @@ async function onSignal(signal: string): Promise<void> {
   const runAll = (isLast: boolean) =>
     runHooks((hook) => hook.isLast === isLast && hook.signals.includes(signal), state.cut.signal);
   await runAll(false);
+  if (!state.endsHere) await dispatchCaughtSignals();
   if (state.endsHere) await runAll(true);
   finish(signal, state.endsHere);
+}
+
+/**
+ * A signal that a handler has raised again belongs to this shutdown, and must not start another. Node dispatches it when the
+ * event loop polls, which this iteration may have done already.
+ */
+async function dispatchCaughtSignals(): Promise<void> {
+  await endIteration();
+  await endIteration();
 }
 
 /** Node has closed the worker's servers by now, and expects it to run out of work. Its own listener is gone. */
