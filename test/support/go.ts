@@ -31,7 +31,6 @@ const PROGRAMS = {
     'test/tools/foreign/xds-client/build.sh 1.83.2 "$1" google.golang.org/grpc/interop/client',
   'grpc-interop-server-1.83.2':
     'test/tools/foreign/xds-client/build.sh 1.83.2 "$1" google.golang.org/grpc/interop/server',
-  'shop-orders': 'go build -C apps/examples/polyglot-shop/orders -buildvcs=false -o "$1" .',
   'config-readers': 'go build -C test/tools/foreign/config-readers -buildvcs=false -o "$1" .',
   'traced-service': 'go build -C test/tools/foreign/tracers -buildvcs=false -o "$1" .',
   h2spec:
@@ -40,6 +39,7 @@ const PROGRAMS = {
 
 /** Only the stress tier needs these, and builds them itself. */
 const STRESS_PROGRAMS = {
+  'shop-orders': 'go build -C apps/examples/polyglot-shop/orders -buildvcs=false -o "$1" .',
   'metered-shop': 'go build -C test/tools/foreign/metrics -buildvcs=false -o "$1" .',
   'etcd-3.5.37': 'test/tools/foreign/etcd-newest.sh 3.5.37 "$1"',
   'etcd-3.6.8': 'test/tools/foreign/etcd-newest.sh 3.6.8 "$1"',

@@ -79,22 +79,26 @@ const HTTP2_SERVERS = new Project('test/tools/foreign/http2-servers', 'java-http
 
 /** Returns the command that runs a program. If it is not built, this warns and returns `undefined`, or throws in CI. */
 export function javaProgram(
-  name: 'ConsulWatcher' | 'Payments' | 'ProxyCaller' | 'ReadSettings' | 'XdsCaller',
+  name: 'ConsulWatcher' | 'ProxyCaller' | 'ReadSettings' | 'XdsCaller',
 ): string[] | undefined {
-  const project = name === 'Payments' ? PAYMENTS : CLIENTS;
-  return project.isBuilt ? ['java', ...QUICK_START, '-cp', project.classPath, name] : missing(name);
-}
-
-/** Returns the variables with which `java Api` runs the example billing, or does as `javaProgram` does. */
-export function findBillingVariables(): NodeJS.ProcessEnv | undefined {
-  return BILLING.isBuilt
-    ? { CLASSPATH: BILLING.classPath, JDK_JAVA_OPTIONS: QUICK_START.join(' ') }
-    : missing('Api');
+  return CLIENTS.isBuilt ? ['java', ...QUICK_START, '-cp', CLIENTS.classPath, name] : missing(name);
 }
 
 /** Fetches the pinned libraries and compiles the programs, unless that has been done. Rejects if it fails. */
 export async function buildJavaPrograms(): Promise<void> {
-  for (const project of [CLIENTS, PAYMENTS, BILLING]) if (!project.isBuilt) await project.build();
+  if (!CLIENTS.isBuilt) await CLIENTS.build();
+}
+
+/** Returns the command of the shop's service `payments`, and builds it if needed. Only the stress tier uses it. */
+export async function buildPayments(): Promise<string[]> {
+  if (!PAYMENTS.isBuilt) await PAYMENTS.build();
+  return ['java', ...QUICK_START, '-cp', PAYMENTS.classPath, 'Payments'];
+}
+
+/** Returns the variables with which `java Api` runs the example billing, and builds it if needed. Only the stress tier uses it. */
+export async function buildBilling(): Promise<NodeJS.ProcessEnv> {
+  if (!BILLING.isBuilt) await BILLING.build();
+  return { CLASSPATH: BILLING.classPath, JDK_JAVA_OPTIONS: QUICK_START.join(' ') };
 }
 
 /** Returns the commands of two traced services, and builds them if needed. Only the stress tier uses them, so `setup:interop` leaves them out. */

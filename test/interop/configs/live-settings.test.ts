@@ -6,7 +6,7 @@ import { orElse } from '@muster/base';
 import { logIn } from '../../suites/conformance/scoped-tokens/suite.ts';
 import { createCommands } from '../../support/config-commands.ts';
 import { skipWithout } from '../../support/debian.ts';
-import { sampleCases } from '../../support/stress.ts';
+import { sampleCases, stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import {
   type Edge,
@@ -265,12 +265,12 @@ describe('nginx and gunicorn', { skip: !GUNICORN || skipWithout('nginx'), concur
         makeGoodChanges(example));
       it("an unknown directive is refused with nginx's message, and changes no file", () =>
         misspellDirective(example));
-      it('a value with which gunicorn cannot start fails no request', () => breakStart(example));
+      stressTest('a value with which gunicorn cannot start fails no request', () => breakStart(example));
       it('a value with which the API answers 500 reaches one instance', () => breakCalls(example));
       if (runner === 'run')
         it('a secret is in no argument, log, event or file that others can read', () =>
           searchForSecret(example));
-      it('all agree after kill -9 of the registry amid a change', () => killRegistry(example));
+      stressTest('all agree after kill -9 of the registry amid a change', () => killRegistry(example));
       it('both start with their last values while the registry is down', () => startWithoutRegistry(example));
     });
 });

@@ -11,8 +11,8 @@ import { envOf } from '../../interop/calls/stacks/stack.ts';
 import { COMMAND, Project } from '../../support/application.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
-import { goProgram } from '../../support/go.ts';
-import { javaProgram } from '../../support/java.ts';
+import { buildGoProgram, goProgram } from '../../support/go.ts';
+import { buildPayments } from '../../support/java.ts';
 import { awaitOutput } from '../../support/musterd-proxy.ts';
 import { runInClone } from '../../support/packed.ts';
 import { pythonProgram } from '../../support/python.ts';
@@ -27,7 +27,8 @@ const [README, FILE] = ['README.md', 'muster.yaml'].map((name) => readFileSync(j
   string,
 ];
 const [INSTALL = ''] = README.match(/(?<=^```sh\n)[^`]+/gm) ?? [];
-const [go, java, python] = [goProgram('shop-orders'), javaProgram('Payments'), pythonProgram('python')];
+await buildGoProgram('shop-orders');
+const [go, java, python] = [goProgram('shop-orders'), await buildPayments(), pythonProgram('python')];
 /** The calls that the README shows, and their answers. The number of the process is another each time. */
 const [QUOTE, ORDER] = [...README.matchAll(/^\$ curl (?:-X (\w+) )?'[^/]+(.+)'\n(.+)/gm)].map(
   ([, method = 'GET', path = '', answer]) => ({ method, path, answer }),
@@ -35,7 +36,7 @@ const [QUOTE, ORDER] = [...README.matchAll(/^\$ curl (?:-X (\w+) )?'[^/]+(.+)'\n
 
 type Shown = { readonly method: string; readonly path: string; readonly answer: string | undefined };
 
-describe('the shop in four languages', { skip: !go || !java || !python }, () => {
+describe('the shop in four languages', { skip: !go || !python }, () => {
   const cwd = join(temporaryDirectory('shop'), 'polyglot-shop');
   let project: Project;
   let up: Child;
@@ -66,7 +67,7 @@ describe('the shop in four languages', { skip: !go || !java || !python }, () => 
     cpSync(SHOP, join(clone, FOLDER), { recursive: true });
     await runInClone(clone, INSTALL);
     // `setup:interop` has built the other parts, from the same files.
-    const [classes = '', ...jars] = java?.at(-2)?.split(delimiter) ?? [];
+    const [classes = '', ...jars] = java.at(-2)?.split(delimiter) ?? [];
     mkdirSync(join(cwd, 'payments/target/dependency'), { recursive: true });
     for (const [built, path] of [
       [join(python as string, '../..'), '.venv'],
@@ -77,7 +78,7 @@ describe('the shop in four languages', { skip: !go || !java || !python }, () => 
       rmSync(join(cwd, path), { recursive: true, force: true });
       symlinkSync(built, join(cwd, path));
     }
-    project = await Project.create({ ...envOf([]), JDK_JAVA_OPTIONS: java?.slice(1, 3).join(' ') }, cwd);
+    project = await Project.create({ ...envOf([]), JDK_JAVA_OPTIONS: java.slice(1, 3).join(' ') }, cwd);
     project.musterd = [join(cwd, 'node_modules/.bin/musterd')];
     up = await project.up();
   });

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { IS_STRESS, SEED, sampleCases } from '../../support/stress.ts';
+import { IS_STRESS, SEED, sampleCases, stressTest } from '../../support/stress.ts';
 import { CALL_BUGS } from '../../tools/planted/calls.ts';
 import { runScene } from '../../tools/sim/calls/queues.ts';
 import { runCallsSeed } from '../../tools/sim/calls/run.ts';
@@ -11,7 +11,7 @@ import { BUSY_SCENES, USUAL_SETTING } from '../../tools/sim/calls/scenes.ts';
 import { runScript, SCRIPTS } from '../../tools/sim/calls/scripts.ts';
 import { Tally } from '../../tools/sim/calls/tally.ts';
 
-const SEEDS = IS_STRESS ? 10_000 : 75;
+const SEEDS = IS_STRESS ? 10_000 : 25;
 /** A script is played with so many seeds. */
 const VARIANTS = 20;
 const MAIN = fileURLToPath(new URL('../../tools/sim/calls/main.ts', import.meta.url));
@@ -63,7 +63,7 @@ for (const bug of [
   'promotion-forgets-a-rollback',
   'call-stays-with-a-dead-version',
 ])
-  test(`the histories of rollouts find the planted bug ${bug}`, () => assertFinds(bug, '--seeds=200'));
+  stressTest(`the histories of rollouts find the planted bug ${bug}`, () => assertFinds(bug, '--seeds=200'));
 
 for (const scene of sampleCases(BUSY_SCENES))
   test(`60 callers are nearly as quick as a chooser that knows every queue: ${scene}`, () => {

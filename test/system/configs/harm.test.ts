@@ -5,6 +5,7 @@ import type { EventList } from '@muster/contract';
 import { listPageSizes } from '../../support/config-commands.ts';
 import { createTrials, PAGE_SIZES } from '../../support/config-trials.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
+import { stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 
 describe('the trial of a configuration', () => {
@@ -38,16 +39,19 @@ describe('the trial of a configuration', () => {
     );
   });
 
-  test('the only instance is compared with its past, also when the same value is set again', async (t) => {
-    const trials = createTrials(t, muster.endpoints);
-    await trials.start({ service: 'solo', count: 1 });
+  stressTest(
+    'the only instance is compared with its past, also when the same value is set again',
+    async (t) => {
+      const trials = createTrials(t, muster.endpoints);
+      await trials.start({ service: 'solo', count: 1 });
 
-    for (const _ of [1, 2])
-      assert.match(await trials.expectRollback('solo', PAGE_SIZES.fails), /calls to solo-1 fail/);
-    await trials.set('solo', 20, '--every=3s');
-  });
+      for (const _ of [1, 2])
+        assert.match(await trials.expectRollback('solo', PAGE_SIZES.fails), /calls to solo-1 fail/);
+      await trials.set('solo', 20, '--every=3s');
+    },
+  );
 
-  test('a shared value is rolled back if it harms one of two services', async (t) => {
+  stressTest('a shared value is rolled back if it harms one of two services', async (t) => {
     const trials = createTrials(t, muster.endpoints);
     const robust = await trials.start({ service: 'robust', count: 2, config: 'shared' });
     await trials.start({ service: 'frail', count: 2, config: 'shared' });
@@ -74,7 +78,7 @@ describe('the trial of a configuration', () => {
     );
   });
 
-  test('the metrics count readers that refuse a value, and changes by their outcome', async (t) => {
+  stressTest('the metrics count readers that refuse a value, and changes by their outcome', async (t) => {
     const alone = await startMuster(1);
     t.after(() => alone.close());
     const trials = createTrials(t, alone.endpoints);

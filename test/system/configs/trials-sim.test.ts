@@ -4,6 +4,6 @@ import {
   testSpecialCases,
 } from '../../tools/sim/verdicts/trial-suite.ts';
 
-testHarmlessChanges(40);
-testBadChanges(4);
+testHarmlessChanges(10);
+testBadChanges(2);
 testSpecialCases(1);

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { IS_STRESS } from '../../support/stress.ts';
+import { IS_STRESS, scaleRuns } from '../../support/stress.ts';
 import { drawFleet, runFleet } from '../../tools/sim/fleet/run.ts';
 
 test('fleets return whatever the speeds of their members and clients', async () => {
-  for (let seed = 1; seed <= 6; seed++) {
+  for (let seed = 1; seed <= scaleRuns(6); seed++) {
     const { violations } = await runFleet(drawFleet(seed));
     assert.deepEqual(violations, [], `replay with: npm run sim:fleet -- --from ${seed} --seeds 1 --verbose`);
   }

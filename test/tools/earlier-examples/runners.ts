@@ -62,7 +62,7 @@ export const RUNNERS: readonly Runner[] = [
     runs: { 'apps/musterd/README.md': /^(console|js|sh\nnpx)/ },
   },
   {
-    file: 'test/system/packages/test-kit.test.ts',
+    file: 'test/stress/packages/test-kit.test.ts',
     tests: 'its README',
     runs: { 'apps/musterd/src/test-kit/README.md': /^js/ },
   },

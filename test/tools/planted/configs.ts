@@ -16,7 +16,6 @@ const bug = (id: string, invariant: Invariant, file: string, find: string, repla
 const DECIDE = 'rollouts/decide.ts';
 const WAITS = 'rollouts/waits.ts';
 
-/** The first bug of each invariant is looked for in every run of the system tier. */
 export const CONFIG_BUGS = [
   bug(
     'an-offer-does-not-wait-for-checks',

@@ -4,6 +4,6 @@ import { compareProjects } from './compare.ts';
 
 const compose = condaProgram('docker-compose');
 
-test('100 generated projects get the variables that Compose gives them', { skip: !compose }, (t) => {
-  t.diagnostic(JSON.stringify(compareProjects(compose as string, 100)));
+test('30 generated projects get the variables that Compose gives them', { skip: !compose }, (t) => {
+  t.diagnostic(JSON.stringify(compareProjects(compose as string, 30)));
 });

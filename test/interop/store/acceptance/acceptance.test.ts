@@ -1,4 +1,4 @@
-/** The acceptance checks against one running member. The stress tier also runs them against three. */
+/** The acceptance checks of the JSON gateway against one member. The stress tier adds three members, and the checks with etcdctl. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { symlinkSync, writeFileSync } from 'node:fs';
@@ -39,14 +39,6 @@ describe('acceptance checks', () => {
   });
 
   const skip = skipWithout('etcdctl', 'etcd', 'python3', 'openssl', 'curl', 'jq');
-
-  // The script leaves out a section if its program is not named. Other files of this tier try etcdctl with three members,
-  // TLS, changes of members and restores.
-  if (!IS_STRESS)
-    test('etcdctl on one member', { skip }, async () => {
-      const output = await checkEtcdctl(temporaryDirectory('etcdctl'), [one], { REAL_ETCD: '' });
-      assert.match(output, /^4 sections skipped$/m);
-    });
 
   stressTest('etcdctl on one member and on three, with TLS, membership and restore', { skip }, async () => {
     const dir = temporaryDirectory('etcdctl');

@@ -5,7 +5,7 @@ import type { ObserverList } from '@muster/contract';
 import { putRules, send } from '@muster/sdk/admin';
 import { runMusterctl } from '../../suites/musterctl-routing-suite.ts';
 import { callRest } from '../../support/reports.ts';
-import { count, keysOf, kill, rig } from './outages/rig.ts';
+import { count, keysOf, kill, rig } from '../../system/calls/outages/rig.ts';
 
 async function startOrders(t: TestContext) {
   const world = await rig(t);

@@ -12,7 +12,7 @@ import { listen } from '../../support/musterd-proxy.ts';
 import { projectWith } from '../../support/npm.ts';
 import { awaitCallers } from '../../support/routing.ts';
 import { stressTest } from '../../support/stress.ts';
-import { setUpStage, VERSIONS } from './stage.ts';
+import { setUpStage, VERSIONS } from '../../system/proxy/stage.ts';
 
 const stage = setUpStage();
 

@@ -1,5 +1,5 @@
 import { describe } from 'node:test';
+import { skip, startGateways } from '../../interop/sdk/gateways.ts';
 import { locksSuite } from '../../suites/sdk/locks-suite.ts';
-import { skip, startGateways } from './gateways.ts';
 
 describe('locks on gateways before etcd', { skip }, () => locksSuite(startGateways));

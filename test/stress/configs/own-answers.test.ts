@@ -10,7 +10,7 @@ import { startMuster } from '../../support/muster.ts';
 import { stressTest, stressTimeLimit } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 
-const INSTANCE = fileURLToPath(new URL('own-answers.child.ts', import.meta.url));
+const INSTANCE = fileURLToPath(new URL('./own-answers.child.ts', import.meta.url));
 /** On a busy machine the clients leave calls out, and do not pile them up. */
 const IN_FLIGHT_MAX = 40;
 

@@ -15,7 +15,7 @@ import { awaitOutput, register } from '../../../support/musterd-proxy.ts';
 import { awaitCallers, countAnswers, setRoutes } from '../../../support/routing.ts';
 import { sampleCases } from '../../../support/stress.ts';
 import { until } from '../../../support/until.ts';
-import { setUpStage } from '../../proxy/stage.ts';
+import { setUpStage } from '../../../system/proxy/stage.ts';
 import type { Behaviour } from './instances.child.ts';
 
 const WAYS = [

@@ -8,7 +8,7 @@ import { connect } from '@muster/sdk';
 import { getTraffic, putLanes, putRules, send } from '@muster/sdk/admin';
 import { awaitCallers, changeRulesUnderLoad, countAnswers, setRoutes } from '../../support/routing.ts';
 import { until } from '../../support/until.ts';
-import { setUpStage } from '../proxy/stage.ts';
+import { setUpStage } from '../../system/proxy/stage.ts';
 
 const stage = setUpStage();
 const closers: (() => void)[] = [];

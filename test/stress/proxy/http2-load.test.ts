@@ -19,7 +19,7 @@ import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../support/http2-fram
 import { addInstance } from '../../support/musterd-proxy.ts';
 import { IS_STRESS, stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
-import { openSocket, setUpStage } from './stage.ts';
+import { openSocket, setUpStage } from '../../system/proxy/stage.ts';
 
 const stage = setUpStage();
 const KIB = 2 ** 10;

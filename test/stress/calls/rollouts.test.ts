@@ -1,6 +1,6 @@
 import { describe } from 'node:test';
+import { skip, startGateways } from '../../interop/sdk/gateways.ts';
 import { rolloutsSuite } from '../../suites/sdk/rollouts-suite.ts';
-import { skip, startGateways } from '../sdk/gateways.ts';
 
 describe('rollouts on gateways before etcd', { skip }, () =>
   rolloutsSuite(async (size) => {

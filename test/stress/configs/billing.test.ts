@@ -14,7 +14,7 @@ import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { type Commands, createCommands, writeFiles } from '../../support/config-commands.ts';
 import { debianProgram, skipWithout } from '../../support/debian.ts';
-import { findBillingVariables } from '../../support/java.ts';
+import { buildBilling } from '../../support/java.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { awaitOutput } from '../../support/musterd-proxy.ts';
 import { freePorts } from '../../support/ports.ts';
@@ -24,7 +24,7 @@ import { until } from '../../support/until.ts';
 import { enableAuth } from '../../support/users.ts';
 
 const EXAMPLE = fileURLToPath(new URL('../../../apps/examples/billing', import.meta.url));
-const JAVA = findBillingVariables();
+const JAVA = await buildBilling();
 /** This Python has psycopg. */
 const PYTHON = findDjangoPrograms();
 const POSTGRESQL = dirname(debianProgram('postgres') ?? '');
@@ -77,7 +77,7 @@ const readPrometheus = async () => (await fetch(`http://127.0.0.1:${metrics}/api
 const listSteps = ({ output }: Child) => output.match(/^(mailer|billing) (starts.*|ends)$/gm);
 
 describe('the example billing', {
-  skip: skipWithout('postgres', 'pgbouncer', 'prometheus') || !JAVA || !PYTHON,
+  skip: skipWithout('postgres', 'pgbouncer', 'prometheus') || !PYTHON,
 }, () => {
   const children: Child[] = [];
   let cluster: MusterCluster;

@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { RolloutStart } from '@muster/contract';
 import { getRollout, send, startRollout } from '@muster/sdk/admin';
 import { until } from '../../../support/until.ts';
-import { setUpStage } from '../../proxy/stage.ts';
+import { setUpStage } from '../../../system/proxy/stage.ts';
 
 const BODY_DELAY_MS = 200;
 const stage = setUpStage();
