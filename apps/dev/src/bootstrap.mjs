@@ -8,8 +8,6 @@ import { fileURLToPath } from 'node:url';
 import { onNpmGone } from './npm-gone.mjs';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
-/** Node 26 is one of the dependencies. */
-const NODE = join(ROOT, 'node_modules/node/bin/node');
 const PNPM = 'pnpm@10.34.9';
 const INSTALL_STAMP = join(ROOT, 'node_modules/.muster-install');
 const DASHBOARD = join(ROOT, 'apps/dashboard');
@@ -85,7 +83,7 @@ try {
   process.chdir(ROOT);
   await install();
   await buildDashboard();
-  process.exitCode = await run(NODE, [...(FLAGS[target] ?? []), PROGRAMS[target], ...extra]);
+  process.exitCode = await run(process.execPath, [...(FLAGS[target] ?? []), PROGRAMS[target], ...extra]);
 } catch (error) {
   console.error(error.message);
   process.exitCode = 1;
@@ -106,15 +104,13 @@ function walk(path) {
 /** Installs when there is nothing, or when the lockfile is not the one that was installed from. */
 async function install() {
   const wanted = hashFiles(['pnpm-lock.yaml', 'pnpm-workspace.yaml']);
-  if (existsSync(NODE) && readStamp(INSTALL_STAMP) === wanted) return;
+  if (readStamp(INSTALL_STAMP) === wanted) return;
   console.log('Installing dependencies (the first time takes a minute)...');
   // pnpm 10.34 notes the optional packages that it skipped, and goes on skipping one that has become required.
   rmSync(join(ROOT, 'node_modules/.modules.yaml'), { force: true });
   const code = await run('npx', ['-y', PNPM, 'install', '--frozen-lockfile']);
   if (code !== 0)
     throw new Error(`The installation failed (${code}): see above. Is the npm registry reachable?`);
-  if (!existsSync(NODE))
-    throw new Error(`The installation left no ${relative(ROOT, NODE)}: remove node_modules and try again.`);
   writeFileSync(INSTALL_STAMP, wanted);
 }
 
@@ -125,7 +121,7 @@ async function buildDashboard() {
   rmSync(join(DASHBOARD, 'dist'), { recursive: true, force: true });
   const vite = join(DASHBOARD, 'node_modules/vite/bin/vite.js');
   const config = join(DASHBOARD, 'vite.config.ts');
-  const code = await run(NODE, [vite, 'build', DASHBOARD, '--config', config, '--logLevel', 'warn']);
+  const code = await run(process.execPath, [vite, 'build', DASHBOARD, '--config', config, '--logLevel', 'warn']);
   if (code !== 0) throw new Error(`Building the dashboard failed (${code}): see above.`);
   mkdirSync(join(DASHBOARD, 'dist'), { recursive: true });
   writeFileSync(DASHBOARD_STAMP, wanted);

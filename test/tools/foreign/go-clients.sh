@@ -2,7 +2,6 @@
 # Every line of etcd's Go client on one member, with TLS and without. Needs Go and git.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
-node=$here/../../../node_modules/node/bin/node
 work=$(mktemp -d)
 port=${1:-23790}
 trap 'kill $member 2>/dev/null || true; wait; rm -rf "$work"' EXIT
@@ -10,7 +9,7 @@ cd "$work"
 
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 2 -subj /CN=127.0.0.1 \
   -addext subjectAltName=IP:127.0.0.1 -keyout key.pem -out cert.pem 2>/dev/null
-"$node" "$here/../../../apps/server/src/main.ts" --data-dir=data --cert-file=cert.pem --key-file=key.pem \
+node "$here/../../../apps/server/src/main.ts" --data-dir=data --cert-file=cert.pem --key-file=key.pem \
   --listen-client-urls="http://127.0.0.1:$port,https://127.0.0.1:$((port + 1))" \
   --advertise-client-urls="http://127.0.0.1:$port" --listen-peer-urls="http://127.0.0.1:$((port + 2))" \
   --initial-advertise-peer-urls="http://127.0.0.1:$((port + 2))" \

@@ -58,7 +58,6 @@ const OTHERS = new Set([
   'ETCDCTL_WATCH_RANGE_END',
   'MUSTERCTL_DEBUG_STACK',
   'MUSTERCTL_NAME',
-  'MUSTERCTL_NODE',
 ]);
 
 /** The values of these flags never appear in error messages. */
