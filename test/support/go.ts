@@ -22,7 +22,6 @@ const PROGRAMS = {
   'etcd-3.7.5': 'test/tools/foreign/etcd-newest.sh 3.7.5 "$1"',
   'etcdctl-3.7.5': 'test/tools/foreign/etcd-newest.sh 3.7.5 "$1" etcdctl',
   'etcd-config-3.7.5': 'test/tools/foreign/etcd-config/build.sh 3.7.5 "$1"',
-  'etcd-client-3.5.0': 'test/tools/foreign/go-clients/build.sh 3.5.0 "$1"',
   // etcd 3.7.5 uses this release too, so Go has compiled a part of it already.
   'grpc-xds-1.83.2': 'test/tools/foreign/xds-client/build.sh 1.83.2 "$1"',
   'proxy-caller': 'test/tools/foreign/xds-client/build.sh 1.83.2 "$1" test/tools/foreign/proxy-clients',
@@ -33,12 +32,13 @@ const PROGRAMS = {
     'test/tools/foreign/xds-client/build.sh 1.83.2 "$1" google.golang.org/grpc/interop/server',
   'config-readers': 'go build -C test/tools/foreign/config-readers -buildvcs=false -o "$1" .',
   'traced-service': 'go build -C test/tools/foreign/tracers -buildvcs=false -o "$1" .',
-  h2spec:
-    'GOBIN="$1.bin" go install github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible && mv "$1.bin/h2spec" "$1" && rmdir "$1.bin"',
 } as const;
 
 /** Only the stress tier needs these, and builds them itself. */
 const STRESS_PROGRAMS = {
+  'etcd-client-3.5.0': 'test/tools/foreign/go-clients/build.sh 3.5.0 "$1"',
+  h2spec:
+    'GOBIN="$1.bin" go install github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible && mv "$1.bin/h2spec" "$1" && rmdir "$1.bin"',
   'shop-orders': 'go build -C apps/examples/polyglot-shop/orders -buildvcs=false -o "$1" .',
   'metered-shop': 'go build -C test/tools/foreign/metrics -buildvcs=false -o "$1" .',
   'etcd-3.5.37': 'test/tools/foreign/etcd-newest.sh 3.5.37 "$1"',
@@ -70,10 +70,10 @@ export function goProgram(name: Name): string | undefined {
   return existsSync(path) ? path : missing(name);
 }
 
-/** Builds a program unless it is there, which takes minutes. Rejects if Go is missing or the build fails. */
-export async function buildGoProgram(name: Name): Promise<void> {
+/** Resolves with a program's path. It builds the program unless that is there, which takes minutes. Rejects if Go is missing or the build fails. */
+export async function buildGoProgram(name: Name): Promise<string> {
   const path = locate(name);
-  if (existsSync(path)) return;
+  if (existsSync(path)) return path;
   if (spawnSync('go', ['version']).status !== 0)
     throw new Error(`${name} is built with Go: install Go, and try again.`);
   console.log(`Building ${name} with Go...`);
@@ -85,6 +85,7 @@ export async function buildGoProgram(name: Name): Promise<void> {
     env: { ...process.env, ...QUICK_BUILD },
   });
   renameSync(`${path}.new`, path);
+  return path;
 }
 
 /** Builds what the system and interop tiers need. */

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { Child } from '../../support/child.ts';
-import { goProgram } from '../../support/go.ts';
+import { buildGoProgram, goProgram } from '../../support/go.ts';
 import { runH2spec } from '../../support/h2spec.ts';
 import { addInstance, NO_PROXY_VARIABLES, register } from '../../support/musterd-proxy.ts';
 import { freePorts } from '../../support/ports.ts';
@@ -41,7 +41,6 @@ const stage = setUpStage(['--upstream', 'interop', '--upstream', 'pages']);
 const client = goProgram('grpc-interop-client-1.83.2');
 const server = goProgram('grpc-interop-server-1.83.2');
 const caller = goProgram('proxy-caller');
-const h2spec = goProgram('h2spec');
 
 /** Starts grpc-go's server as the instance of `interop`, and resolves once the proxy reaches that server. */
 async function startInteropServer(t: TestContext): Promise<void> {
@@ -79,12 +78,13 @@ test('the pings of grpc-go during tiny messages are no flood', { skip: !caller |
 });
 
 // h2spec opens all 10,000 streams that the proxy allows, and waits only a few seconds for each answer.
-stressTest('h2spec 2.2.1 passes', { skip: !h2spec, timeout: 300_000 }, async () => {
+stressTest('h2spec 2.2.1 passes', { timeout: 300_000 }, async () => {
+  const h2spec = await buildGoProgram('h2spec');
   await addInstance(stage.muster, 'pages', createInstance('HTTP/2', echo), 'h2c');
   await stage.proxy.child.ready(async () =>
     assert.equal((await stage.call('HTTP/2', 'pages.muster')).status, 200),
   );
 
-  const output = await runH2spec(h2spec as string, ['-p', String(stage.proxy.findUpstream('pages'))]);
+  const output = await runH2spec(h2spec, ['-p', String(stage.proxy.findUpstream('pages'))]);
   assert.match(output, /145 tests, 145 passed/, output.slice(output.indexOf('Failures:')));
 });

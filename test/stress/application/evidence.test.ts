@@ -1,4 +1,4 @@
-/** What a trial under `musterd run` and `up` rests on, when only plain HTTP clients call. `test/interop/configs/metrics.test.ts` has real exporters. */
+/** What a trial under `musterd run` and `up` rests on, when only plain HTTP clients call. `test/stress/configs/metrics.test.ts` has real exporters. */
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
 import { writeFiles } from '../../support/config-commands.ts';

@@ -11,7 +11,7 @@ import { envOf } from '../../interop/calls/stacks/stack.ts';
 import { COMMAND, Project } from '../../support/application.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
-import { buildGoProgram, goProgram } from '../../support/go.ts';
+import { buildGoProgram } from '../../support/go.ts';
 import { buildPayments } from '../../support/java.ts';
 import { awaitOutput } from '../../support/musterd-proxy.ts';
 import { runInClone } from '../../support/packed.ts';
@@ -27,8 +27,11 @@ const [README, FILE] = ['README.md', 'muster.yaml'].map((name) => readFileSync(j
   string,
 ];
 const [INSTALL = ''] = README.match(/(?<=^```sh\n)[^`]+/gm) ?? [];
-await buildGoProgram('shop-orders');
-const [go, java, python] = [goProgram('shop-orders'), await buildPayments(), pythonProgram('python')];
+const [go, java, python] = [
+  await buildGoProgram('shop-orders'),
+  await buildPayments(),
+  pythonProgram('python'),
+];
 /** The calls that the README shows, and their answers. The number of the process is another each time. */
 const [QUOTE, ORDER] = [...README.matchAll(/^\$ curl (?:-X (\w+) )?'[^/]+(.+)'\n(.+)/gm)].map(
   ([, method = 'GET', path = '', answer]) => ({ method, path, answer }),
@@ -36,7 +39,7 @@ const [QUOTE, ORDER] = [...README.matchAll(/^\$ curl (?:-X (\w+) )?'[^/]+(.+)'\n
 
 type Shown = { readonly method: string; readonly path: string; readonly answer: string | undefined };
 
-describe('the shop in four languages', { skip: !go || !python }, () => {
+describe('the shop in four languages', { skip: !python }, () => {
   const cwd = join(temporaryDirectory('shop'), 'polyglot-shop');
   let project: Project;
   let up: Child;
@@ -71,7 +74,7 @@ describe('the shop in four languages', { skip: !go || !python }, () => {
     mkdirSync(join(cwd, 'payments/target/dependency'), { recursive: true });
     for (const [built, path] of [
       [join(python as string, '../..'), '.venv'],
-      [go as string, 'orders/orders'],
+      [go, 'orders/orders'],
       [classes, 'payments/target/classes'],
       ...jars.map((jar) => [jar, `payments/target/dependency/${basename(jar)}`] as const),
     ] as const) {

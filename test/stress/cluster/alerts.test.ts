@@ -222,7 +222,7 @@ test('a member exports every metric that the rules name, with the labels of the 
   const named = new Set(expressions.match(/(?<![\w:"])[a-z]+_\w+(?![\w:(])/g));
   const series = Object.values(USUAL).filter(([metric]) => metric !== 'up');
   assert.deepEqual(named, new Set(series.map(([metric]) => metric)));
-  // This member has no TLS. test/system/access/certificates.test.ts checks the labels of certificates.
+  // This member has no TLS. test/stress/access/certificates.test.ts checks the labels of certificates.
   for (const [metric, labels] of series.filter(([name]) => name !== EXPIRY))
     assert.ok(text.includes(`\n${metric}${labels && `{${labels}}`} `), metric);
 });

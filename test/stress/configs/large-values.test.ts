@@ -1,4 +1,4 @@
-/** Large and costly configurations on a real member. `test/stress/configs` measures how long they hold its thread. */
+/** Large and costly configurations on a real member. `no-stall.test.ts` measures how long they hold its thread. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { ConfigRollout } from '@muster/contract';

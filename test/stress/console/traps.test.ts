@@ -6,9 +6,9 @@ import { connect } from '@muster/sdk';
 import type { Page } from 'playwright-core';
 import { z } from 'zod';
 import { answer, type Console, drive, NEEDS_CHROMIUM, startConsole } from '../../interop/console/harness.ts';
-import { checkLegibility, LAPTOP } from '../../interop/console/legibility.ts';
 import { authorize, execute } from '../../support/api-page.ts';
 import { until } from '../../support/until.ts';
+import { checkLegibility, LAPTOP } from './legibility.ts';
 
 let world: Console;
 let page: Page;

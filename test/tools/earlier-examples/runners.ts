@@ -47,7 +47,7 @@ export const RUNNERS: readonly Runner[] = [
     runs: { 'docs/reference/rest.md': ALL, 'docs/guide/other-languages.md': /^python/ },
   },
   {
-    file: 'test/system/access/apply.test.ts',
+    file: 'test/stress/access/apply.test.ts',
     tests: 'the file in',
     runs: { 'docs/{operating,reference}/access.md': /^yaml\nservices:/ },
   },

@@ -12,10 +12,10 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   server: ['packages/{disk,etcd,etcd-client,http-server,http2,peer,process}', 'apps/server'],
   store: ['packages/{admission,base,contract,kv,member,raft}', 'test/suites', 'test/tools/sim/*.ts'],
   gateway: ['packages/{adapters,daemon,gateway}', 'apps/gateway'],
-  clients: ['packages/{calls,grpc-resolver,probes,proxy,sdk}', 'test/smoke/{cluster.test.ts,releases}'],
+  clients: ['packages/{calls,grpc-resolver,probes,proxy,sdk}'],
   registry: ['packages/{configs,files,registry,services,store-access,verdicts}', 'test/tools/sim/configs'],
 };
-/** The process of all other files: those of the commands, the console, the supervisor and the tools. */
+/** The process of all other files: those of the commands, the console, the supervisor, the tools and real clusters. */
 const REST = 'rest';
 
 function findGroup(file: string): string {

@@ -1,4 +1,4 @@
-/** The Helm chart, by Helm itself and by Kubernetes' API server. Its StatefulSet runs in test/system/cluster/container.test.ts. */
+/** The Helm chart, by Helm itself and by Kubernetes' API server. Its StatefulSet runs in test/stress/cluster/container.test.ts. */
 import assert from 'node:assert/strict';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';

@@ -3,8 +3,6 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { Prng } from '@muster/base';
-import { type Case, generateCase, listFixedCases } from '../../../interop/proxy/differential/cases.ts';
-import { Client, type Seen, type Way } from '../../../interop/proxy/differential/client.ts';
 import {
   type RealServer,
   SERVERS,
@@ -14,6 +12,8 @@ import {
 import { register } from '../../../support/musterd-proxy.ts';
 import { IS_STRESS, SEED } from '../../../support/stress.ts';
 import { setUpStage } from '../../../system/proxy/stage.ts';
+import { type Case, generateCase, listFixedCases } from './cases.ts';
+import { Client, type Seen, type Way } from './client.ts';
 
 const GENERATED_CASES = IS_STRESS ? 400 : 20;
 const LIMIT_MS = 20_000;

@@ -10,7 +10,7 @@ import { temporaryDirectory } from '../../../support/at-exit.ts';
 import { MUSTERD } from '../../../support/programs.ts';
 import { sampleCases, stressTest } from '../../../support/stress.ts';
 import { until } from '../../../support/until.ts';
-import { count, keysOf, kill, portOf, rig, vanish } from './rig.ts';
+import { count, keysOf, kill, portOf, rig, vanish } from '../../../system/calls/outages/rig.ts';
 
 const untilKept = (view: ServiceView, size: number) =>
   until(() => view.explain().instances.filter(({ why }) => /kept as a suspect/.test(why)).length === size);

@@ -8,7 +8,7 @@ import { goProgram } from '../../support/go.ts';
 import { javaProgram } from '../../support/java.ts';
 import { pythonProgram } from '../../support/python.ts';
 
-const CASES = fileURLToPath(new URL('clients.child.ts', import.meta.url));
+const CASES = fileURLToPath(new URL('./clients.child.ts', import.meta.url));
 /** There the cases can serve 169.254.169.254 and port 80, and no call can leave the machine. */
 const OWN_NETWORK = ['--user', '--map-root-user', '--net'];
 

@@ -25,7 +25,7 @@ import { freePorts } from '../../support/ports.ts';
 import { stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { addUser, enableAuth } from '../../support/users.ts';
-import { count, keysOf, portOf, rig } from './outages/rig.ts';
+import { count, keysOf, portOf, rig } from '../../system/calls/outages/rig.ts';
 
 const ORDERS = { service: 'orders' };
 const IN_LANE = { headers: { baggage: 'muster-lane=alice' } };

@@ -1,4 +1,4 @@
-/** Trials of real programs under `musterd run`, whose only evidence is their Prometheus metrics. The stress tier has all of them, with eight instances. */
+/** Trials of real programs under `musterd run`, whose only evidence is their Prometheus metrics. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { temporaryDirectory } from '../../support/at-exit.ts';

@@ -1,4 +1,4 @@
-/** `--event-webhook` through kills of members. The stress tier kills ten times. */
+/** `--event-webhook` through kills of members. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { EventList } from '@muster/contract';

@@ -6,9 +6,9 @@ import { type ClientHttp2Session, connect as connectHttp2, constants } from 'nod
 import { connect, type Socket } from 'node:net';
 import type { Readable, Writable } from 'node:stream';
 import { pairHeaders } from '@muster/calls';
+import type { RealServer } from '../../../interop/proxy/differential/servers.ts';
 import { PING } from '../../../support/http2-frames.ts';
 import type { Case, Fields } from './cases.ts';
-import type { RealServer } from './servers.ts';
 
 export type Way = { readonly port: number; readonly host: string; readonly form?: 'url' | 'tunnel' };
 /** What both ends have seen, by the names that the reference uses. */

@@ -6,11 +6,11 @@ import { text } from 'node:stream/consumers';
 import { after, before, describe, type TestContext, test } from 'node:test';
 import { type Client, connect } from '@muster/sdk';
 import { WebSocket, WebSocketServer } from 'ws';
+import { envOf, installExample, rollingRestart, spawnInstance } from '../../../interop/calls/stacks/stack.ts';
 import { Child } from '../../../support/child.ts';
 import { type MusterCluster, startMuster } from '../../../support/muster.ts';
 import { sampleCases } from '../../../support/stress.ts';
 import { until } from '../../../support/until.ts';
-import { envOf, installExample, rollingRestart, spawnInstance } from './stack.ts';
 
 /** Each of these defines `app`, a listener that makes one call with an example for each request. */
 const ordering = (file: string) => `

@@ -11,7 +11,7 @@ import { WebSocket, WebSocketServer } from 'ws';
 import { ServiceProxy } from '../../../packages/proxy/src/index.ts';
 import { startMuster } from '../../support/muster.ts';
 import { addInstance, listen, register } from '../../support/musterd-proxy.ts';
-import { createInstance, openRequest, openSocket, setUpStage, VERSIONS } from './stage.ts';
+import { createInstance, openRequest, openSocket, setUpStage, VERSIONS } from '../../system/proxy/stage.ts';
 
 const stage = setUpStage();
 const EVENT_STREAM = { 'content-type': 'text/event-stream' };

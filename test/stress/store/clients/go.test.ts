@@ -4,24 +4,25 @@
  */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { startServers } from '../../../interop/store/clients/servers.ts';
 import { CertificateAuthority } from '../../../support/certificates.ts';
 import { Child } from '../../../support/child.ts';
-import { goProgram } from '../../../support/go.ts';
+import { buildGoProgram } from '../../../support/go.ts';
 import { runH2spec } from '../../../support/h2spec.ts';
 import { freePorts } from '../../../support/ports.ts';
 import { sampleCases } from '../../../support/stress.ts';
-import { startServers } from './servers.ts';
+
+const program = await buildGoProgram('etcd-client-3.5.0');
+const h2spec = await buildGoProgram('h2spec');
 
 describe("etcd's Go client 3.5.0", () => {
-  const program = goProgram('etcd-client-3.5.0');
-  const skip = program === undefined;
   for (const tls of sampleCases([true, false])) {
-    test(`puts, watches and renews a lease, ${tls ? 'TLS' : 'plain'}`, { skip }, async () => {
+    test(`puts, watches and renews a lease, ${tls ? 'TLS' : 'plain'}`, async () => {
       const servers = await startServers('muster', { tls });
       try {
         const { files } = servers;
         const certificates = files ? [files.ca, files.client.cert, files.client.key] : [];
-        const client = new Child(program as string, [servers.endpoints[0] as string, ...certificates]);
+        const client = new Child(program, [servers.endpoints[0] as string, ...certificates]);
         assert.equal(await client.exited, 'exit code 0', client.output);
       } finally {
         await servers.stop();
@@ -31,10 +32,8 @@ describe("etcd's Go client 3.5.0", () => {
 });
 
 describe('h2spec 2.2.1', () => {
-  const h2spec = goProgram('h2spec');
-  const skip = h2spec === undefined;
   // etcd 3.7.5 passes 139 over TLS and 112 without. More streams than this it would open one by one.
-  test('passes whole, with TLS and without', { skip }, async () => {
+  test('passes whole, with TLS and without', async () => {
     const [plain, secure] = (await freePorts(2)) as [number, number];
     const pair = new CertificateAuthority().issue({ name: '127.0.0.1' });
     const servers = await startServers('muster', {
@@ -50,7 +49,7 @@ describe('h2spec 2.2.1', () => {
         ['-p', `${plain}`],
         ['-p', `${secure}`, '--tls', '--insecure'],
       ]) {
-        const output = await runH2spec(h2spec as string, args);
+        const output = await runH2spec(h2spec, args);
         assert.match(output, /145 tests, 145 passed/, output);
       }
     } finally {

@@ -5,12 +5,19 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { servicesPrefix } from '@muster/services';
 import type { Page } from 'playwright-core';
+import {
+  ALIAS,
+  type Console,
+  checkView,
+  logIn,
+  NEEDS_CHROMIUM,
+  startConsole,
+} from '../../interop/console/harness.ts';
 import { DASHBOARD } from '../../support/dashboard.ts';
 import { makeGateway } from '../../support/gateway.ts';
 import { startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { until } from '../../support/until.ts';
-import { ALIAS, type Console, checkView, logIn, NEEDS_CHROMIUM, startConsole } from './harness.ts';
 
 let world: Console;
 

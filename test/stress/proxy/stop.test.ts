@@ -12,7 +12,7 @@ import { Child } from '../../support/child.ts';
 import { addInstance, awaitOutput, startProxy } from '../../support/musterd-proxy.ts';
 import { MUSTERD } from '../../support/programs.ts';
 import { IS_STRESS } from '../../support/stress.ts';
-import { createInstance, openRequest, openSocket, setUpStage, VERSIONS } from './stage.ts';
+import { createInstance, openRequest, openSocket, setUpStage, VERSIONS } from '../../system/proxy/stage.ts';
 
 const stage = setUpStage();
 

@@ -13,7 +13,7 @@ import { awaitOutput, register } from '../../support/musterd-proxy.ts';
 import { freePorts } from '../../support/ports.ts';
 import { MUSTERD } from '../../support/programs.ts';
 import { until } from '../../support/until.ts';
-import { createInstance, openSocket, setUpStage, VERSIONS } from './stage.ts';
+import { createInstance, openSocket, setUpStage, VERSIONS } from '../../system/proxy/stage.ts';
 
 const stage = setUpStage();
 /** Requests are under way for this long before their instance listens. */

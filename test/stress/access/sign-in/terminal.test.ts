@@ -5,13 +5,6 @@ import { dirname, join } from 'node:path';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { type Client, connect } from '@muster/sdk';
 import { listEvents, send } from '@muster/sdk/admin';
-import { temporaryDirectory } from '../../../support/at-exit.ts';
-import { awaitOutput } from '../../../support/musterd-proxy.ts';
-import { type OidcIssuer, startOidcProvider } from '../../../support/oidc-provider.ts';
-import { stressTest } from '../../../support/stress.ts';
-import { until } from '../../../support/until.ts';
-import { addUsers } from '../../../support/users.ts';
-import { type Console, NEEDS_CHROMIUM, startConsole } from '../../console/harness.ts';
 import {
   applyAsRoot,
   awaitEnd,
@@ -20,7 +13,14 @@ import {
   runMusterd,
   sleepOverExpiry,
   startMusterd,
-} from './support.ts';
+} from '../../../interop/access/sign-in/support.ts';
+import { type Console, NEEDS_CHROMIUM, startConsole } from '../../../interop/console/harness.ts';
+import { temporaryDirectory } from '../../../support/at-exit.ts';
+import { awaitOutput } from '../../../support/musterd-proxy.ts';
+import { type OidcIssuer, startOidcProvider } from '../../../support/oidc-provider.ts';
+import { stressTest } from '../../../support/stress.ts';
+import { until } from '../../../support/until.ts';
+import { addUsers } from '../../../support/users.ts';
 
 /** It answers with the token that it has inherited. */
 const PROGRAM = `http.createServer((_, out) => out.end(fs.readFileSync(process.env.MUSTER_TOKEN_FILE))).listen(process.env.PORT)`;

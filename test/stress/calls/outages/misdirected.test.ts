@@ -9,7 +9,7 @@ import { type TestContext, test } from 'node:test';
 import { request } from 'undici';
 import { WebSocketServer } from 'ws';
 import { until } from '../../../support/until.ts';
-import { count, kill, portOf, rig, vanish } from './rig.ts';
+import { count, kill, portOf, rig, vanish } from '../../../system/calls/outages/rig.ts';
 
 const ORDERS = 'http://orders.muster/';
 

@@ -13,6 +13,12 @@ import {
 } from '../../../../apps/musterd/src/sync/sources/kubernetes/index.ts';
 import type { SourceInstance } from '../../../../apps/musterd/src/sync/sources/source.ts';
 import { RecordingSink } from '../../../../apps/musterd/test/recording-sink.ts';
+import {
+  CORE,
+  skipWithoutKubernetes,
+  startWorkloads,
+  type Workloads,
+} from '../../../interop/registry/sync/workloads.ts';
 import { temporaryDirectory } from '../../../support/at-exit.ts';
 import { ADMIN_TOKEN } from '../../../support/kubernetes.ts';
 import { startMuster } from '../../../support/muster.ts';
@@ -20,7 +26,6 @@ import { awaitOutput, listen } from '../../../support/musterd-proxy.ts';
 import { stressTest } from '../../../support/stress.ts';
 import { awaitIds, awaitState, QUIET, startSync } from '../../../support/sync.ts';
 import { until } from '../../../support/until.ts';
-import { CORE, skipWithoutKubernetes, startWorkloads, type Workloads } from './workloads.ts';
 
 const SLICES = '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices';
 const [A, B] = ['192.0.2.1', '192.0.2.2'];

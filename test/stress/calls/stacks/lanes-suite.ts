@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { type Client, connect } from '@muster/sdk';
 import { listLanes, send } from '@muster/sdk/admin';
 import { NAMES } from '../../../../apps/dev/src/release/published.ts';
+import { envOf } from '../../../interop/calls/stacks/stack.ts';
 import { Child } from '../../../support/child.ts';
 import { goProgram } from '../../../support/go.ts';
 import { type MusterCluster, startMuster } from '../../../support/muster.ts';
@@ -23,7 +24,6 @@ import { MUSTERD } from '../../../support/programs.ts';
 import { pythonProgram } from '../../../support/python.ts';
 import { countTraffic } from '../../../support/reports.ts';
 import { until } from '../../../support/until.ts';
-import { envOf } from './stack.ts';
 
 const PYTHON_SERVICE = fileURLToPath(new URL('../../../tools/foreign/tracers/service.py', import.meta.url));
 const TRACED = ['--import', './instrumentation.js'];

@@ -12,7 +12,7 @@ import { NAMES_ALONE_MAX } from '../../../packages/sdk/src/core/limits.ts';
 import { addInstance, register } from '../../support/musterd-proxy.ts';
 import { MUSTERD } from '../../support/programs.ts';
 import { until } from '../../support/until.ts';
-import { call, echo, openSocket, setUpStage } from './stage.ts';
+import { call, echo, openSocket, setUpStage } from '../../system/proxy/stage.ts';
 
 const us = setUpStage(['--upstream', 'hosted']);
 const eu = setUpStage(['--allow-host', 'edge.example.com']);

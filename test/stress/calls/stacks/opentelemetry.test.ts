@@ -10,11 +10,11 @@ import { after, before, describe, it } from 'node:test';
 import { type Client, connect } from '@muster/sdk';
 import { NAMES } from '../../../../apps/dev/src/release/published.ts';
 import { serveV1, type TestServer } from '../../../../packages/gateway/test/v1-harness.ts';
+import { envOf, installExample } from '../../../interop/calls/stacks/stack.ts';
 import { Child } from '../../../support/child.ts';
 import { freePorts } from '../../../support/ports.ts';
 import { until } from '../../../support/until.ts';
 import { describeLanes } from './lanes-suite.ts';
-import { envOf, installExample } from './stack.ts';
 
 /** A span in OTLP's JSON, as far as it is needed here. */
 type Attributed = { readonly attributes: { key: string; value: Record<string, unknown> }[] };

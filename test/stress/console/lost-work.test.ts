@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { EntryResource, Instance, LeaseResource, Rollout, Rules } from '@muster/contract';
 import type { Page } from 'playwright-core';
+import { answer, type Console, drive, NEEDS_CHROMIUM, startConsole } from '../../interop/console/harness.ts';
 import { until } from '../../support/until.ts';
-import { answer, type Console, drive, NEEDS_CHROMIUM, startConsole } from './harness.ts';
 
 let world: Console;
 let page: Page;

@@ -1,6 +1,6 @@
 /** The requests of the differential test, and the responses that they ask for. */
 import type { Prng } from '@muster/base';
-import { SERVERS, type ServerName } from './servers.ts';
+import { SERVERS, type ServerName } from '../../../interop/proxy/differential/servers.ts';
 
 export type Fields = readonly (readonly [string, string])[];
 

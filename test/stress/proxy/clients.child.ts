@@ -13,6 +13,7 @@ import { after, before, describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { type Client, connect } from '@muster/sdk';
 import { WebSocketServer } from 'ws';
+import { serveGrpc } from '../../interop/adapters/xds-callers.ts';
 import { atExit, temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { debianProgram } from '../../support/debian.ts';
@@ -22,7 +23,6 @@ import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { MUSTERD } from '../../support/programs.ts';
 import { pythonProgram } from '../../support/python.ts';
 import { until } from '../../support/until.ts';
-import { serveGrpc } from '../adapters/xds-callers.ts';
 
 const SOURCES = fileURLToPath(new URL('../../tools/foreign/proxy-clients/', import.meta.url));
 const COMMANDS = {

@@ -25,7 +25,7 @@ import {
 import { stressTest } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { addUser, enableAuth } from '../../support/users.ts';
-import { call, openSocket, setUpStage, VERSIONS } from './stage.ts';
+import { call, openSocket, setUpStage, VERSIONS } from '../../system/proxy/stage.ts';
 
 const stage = setUpStage();
 const agent = new Agent({ keepAlive: true });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
-import { PHONE } from './harness.ts';
+import { PHONE } from '../../interop/console/harness.ts';
 
 export const LAPTOP = { width: 1280, height: 800 };
 
