@@ -1,5 +1,6 @@
 /** Reads the files of the earlier release, and the examples in its documents. */
 import { execFileSync } from 'node:child_process';
+import { matchesGlob } from 'node:path';
 import { ROOT } from '../../../apps/dev/src/repository.ts';
 import { COMMIT } from './release.ts';
 
@@ -11,6 +12,9 @@ export type Block = {
   readonly language: string;
   readonly code: string;
 };
+
+/** A glob of pages, and a pattern for some of their blocks. The pattern sees a block's language, a line break and its code. */
+export type Selection = Readonly<Record<string, RegExp>>;
 
 const OUTPUT_BYTES_MAX = 64 * 2 ** 20;
 /** These blocks show output or a diagram. */
@@ -30,4 +34,10 @@ export function listEarlierBlocks(): Block[] {
 function listBlocks(page: string): Block[] {
   const found = readEarlier(page).matchAll(/^ *```(\w+)\n(.*?)^ *```/gms);
   return [...found].map(([, language = '', code = '']) => ({ page, language, code }));
+}
+
+export function selects(selection: Selection, { page, language, code }: Block): boolean {
+  return Object.entries(selection).some(
+    ([pages, pattern]) => matchesGlob(page, pages) && pattern.test(`${language}\n${code}`),
+  );
 }

@@ -3,7 +3,8 @@
  *
  * Tries the examples in the documents of the last release on the last commit. A clone gets those documents and `apps/examples`, takes the
  * changelog's steps that `release.ts` lists, and runs the tests of `runners.ts`. Every example is also searched for commands, flags and
- * fields that have gone. It needs what the stress tier needs, and exits with 1 if an example fails.
+ * fields that have gone. It needs what the stress tier needs. It exits with 1 if an example fails, or has neither a runner nor
+ * a row in `reasons.ts`.
  *
  * `--only` is a regular expression for a runner's file and tests. `--folder` keeps the installed clone for the next run.
  * `--without-steps` shows what fails for a user who has not read the changelog.
@@ -15,6 +16,7 @@ import { read } from '../../../apps/dev/src/repository.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { type Block, listEarlierBlocks, readEarlier } from './blocks.ts';
 import { checkOut, takeStep } from './checkout.ts';
+import { findReason } from './reasons.ts';
 import { UPGRADE_STEPS } from './release.ts';
 import { listRemovedNames, mayUse } from './removed-names.ts';
 import { RUNNERS, type Runner, runsBlock } from './runners.ts';
@@ -54,9 +56,8 @@ function describe(block: Block, outcomes: ReadonlyMap<Runner, Outcome>): string 
   const own = runners.map((runner) => outcomes.get(runner));
   if (own.includes('failed')) return 'have a runner that failed';
   if (own.includes('passed')) return 'passed';
-  return runners.length > 0
-    ? 'have a runner that did not run'
-    : 'were only searched for names that have gone';
+  if (runners.length > 0) return 'have a runner that did not run';
+  return findReason(block) ?? 'have neither a runner nor a reason';
 }
 
 function countLanguages(blocks: readonly Block[]): string {
@@ -76,12 +77,16 @@ const removed = listRemovedNames(readEarlier, read);
 const outdated = blocks.flatMap(({ page, code }) =>
   removed.filter((name) => mayUse(code, name)).map(({ words }) => `${page} uses ${words}, which has gone.`),
 );
+const unexplained = blocks
+  .filter((block) => !RUNNERS.some((runner) => runsBlock(runner, block)) && !findReason(block))
+  .map(({ page, code }) => `${page} has an example with neither a runner nor a reason:\n${code}`);
+const faults = [...outdated, ...unexplained];
 
 console.log(
   `\nThe documents have ${blocks.length} examples. Steps taken from the changelog: ${steps.length}.`,
 );
 for (const [state, group] of Map.groupBy(blocks, (block) => describe(block, outcomes)))
   console.log(`${group.length} ${state}: ${countLanguages(group)}.`);
-for (const line of outdated) console.log(line);
-const hasPassed = outdated.length === 0 && outcomes.values().every((outcome) => outcome === 'passed');
+for (const fault of faults) console.log(fault);
+const hasPassed = faults.length === 0 && outcomes.values().every((outcome) => outcome === 'passed');
 process.exitCode = hasPassed ? 0 : 1;

@@ -1,6 +1,5 @@
 /** The tests that run the examples of documents. */
-import { matchesGlob } from 'node:path';
-import type { Block } from './blocks.ts';
+import { type Block, type Selection, selects } from './blocks.ts';
 
 export type Runner = {
   readonly file: string;
@@ -8,8 +7,9 @@ export type Runner = {
   readonly tests?: string;
   /** The tests are declared with `stressTest`. */
   readonly isStress?: true;
-  /** A glob of pages, and a pattern for the blocks that run. The pattern sees a block's language, a line break and its code. */
-  readonly runs: Readonly<Record<string, RegExp>>;
+  readonly runs: Selection;
+  /** The tests run this file, of which the example is a part. `test/stress/docs/earlier/excerpts.test.ts` checks that. */
+  readonly excerptOf?: string;
 };
 
 const ALL = /^/;
@@ -19,6 +19,15 @@ const followGuide = (page: string): Runner => ({
   tests: `commands of ${page}`,
   runs: { [`docs/guide/${page}`]: ALL },
 });
+
+const runStack = (file: string, tests: string, example: string, pattern: RegExp): Runner => ({
+  file: `test/stress/calls/stacks/${file}`,
+  tests,
+  runs: { 'docs/guide/stacks.md': pattern },
+  excerptOf: `apps/examples/stacks/${example}`,
+});
+/** The tests of this folder take their examples from the release's commit. */
+const EARLIER = 'test/stress/docs/earlier';
 
 export const RUNNERS: readonly Runner[] = [
   { file: 'test/system/docs/snippets.test.ts', runs: { '**': /^ts\n/ } },
@@ -155,10 +164,61 @@ export const RUNNERS: readonly Runner[] = [
     runs: { 'docs/operating/{lost-majority,new-authority}.md': ALL },
   },
   { file: 'test/stress/docs/drills/deploy.test.ts', runs: { 'docs/operating/deploying.md': ALL } },
+  runStack('clients.test.ts', 'axios pass a dead instance', 'clients/axios.js', /axios\.post/),
+  runStack('next.test.ts', '^at SIGTERM', 'next/instrumentation.js', /NEXT_RUNTIME/),
+  runStack('runtimes.test.ts', '^Bun a rolling restart', 'bun/orders.js', /Bun\.serve/),
+  runStack('tests.test.ts', 'Vitest$', 'tests/vitest.test.mjs', /standIn/),
+  runStack('opentelemetry.test.ts', "the example's shop", 'opentelemetry/instrumentation.js', /NodeSDK/),
+  runStack('openapi.test.ts', '^openapi-fetch with', 'openapi-fetch/main.ts', /client\.PUT/),
+  runStack('deploy.test.ts', 'bundle of esbuild', 'deploy/build.js', /banner:/),
+  {
+    file: `${EARLIER}/adapters.test.ts`,
+    runs: { 'docs/guide/consul.md': /^sh\nmusterd/, 'docs/guide/xds.md': /^(?!haproxy)/ },
+  },
+  {
+    file: `${EARLIER}/application.test.ts`,
+    runs: {
+      'docs/reference/application.md': /^dotenv|upstream: web=3000/,
+      'apps/examples/live-settings/README.md': /^console/,
+    },
+  },
+  {
+    file: `${EARLIER}/containers.test.ts`,
+    runs: {
+      'docs/operating/containers.md': /init compose/,
+      'docs/operating/access.md': /API_SERVER/,
+      'apps/musterd/deploy/chart/README.md': /helm install/,
+    },
+  },
+  {
+    file: `${EARLIER}/ctl.test.ts`,
+    runs: {
+      'docs/reference/cli.md': ALL,
+      'docs/reference/access.md': /auth enable|ETCD_AUTH_TOKEN/,
+      'docs/operating/access.md': /pipeline:|--dry-run/,
+      'docs/operating/programs.md': /^ini/,
+      'apps/musterd/README.md': /MUSTER_CACERT/,
+    },
+  },
+  {
+    file: `${EARLIER}/from-etcd.test.ts`,
+    runs: { 'docs/operating/moving-from-etcd.md': ALL, 'docs/reference/cluster.md': /snapshot restore/ },
+  },
+  { file: `${EARLIER}/health-checks.test.ts`, runs: { 'docs/guide/health-checks.md': /^(sh|ini)\n|redis:/ } },
+  {
+    file: `${EARLIER}/installing.test.ts`,
+    runs: {
+      '{apps/{examples/react,musterd,musterd/src/test-kit},packages/*}/README.md': /^sh\nnpm install/,
+      'docs/guide/grpc.md': /pip install/,
+    },
+  },
+  {
+    file: `${EARLIER}/sdk.test.ts`,
+    runs: {
+      'docs/guide/browsers.md': /^js\n/,
+      'docs/reference/{load-probes,rules}.md': /^(http|yaml)\n/,
+    },
+  },
 ];
 
-export function runsBlock({ runs }: Runner, { page, language, code }: Block): boolean {
-  return Object.entries(runs).some(
-    ([pages, pattern]) => matchesGlob(page, pages) && pattern.test(`${language}\n${code}`),
-  );
-}
+export const runsBlock = ({ runs }: Runner, block: Block): boolean => selects(runs, block);
