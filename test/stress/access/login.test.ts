@@ -116,7 +116,7 @@ describe('a registry with users', () => {
     assert.equal(await program.stop('SIGTERM'), 'SIGTERM');
     assert.equal(
       (await musterd('url orders', { ...tls, ...ANN })).output,
-      `no instance of orders is registered at ${member.clientUrl}\n`,
+      `no instance of orders is registered in the namespace default at ${member.clientUrl}\n`,
     );
   });
 

@@ -51,7 +51,7 @@ const register = async (name: string) => {
 
 describe('musterd', () => {
   it('says which registry it asked for a service, and which services there are', async () => {
-    const none = `no instance of slat is registered at ${registry}`;
+    const none = `no instance of slat is registered in the namespace default at ${registry}`;
     assert.deepEqual(await musterd('url', 'slat'), { how: 'exit code 1', output: `${none}\n` });
     for (const name of ['salt', 'flour']) await register(name);
     assert.equal((await musterd('url', 'slat')).output, `${none}; there are: flour, salt\n`);

@@ -129,7 +129,8 @@ export function callsSuite(startCluster: StartCluster): void {
     await assert.rejects(muster.fetch('http://biling.muster/'), {
       name: 'MusterError',
       code: 'NO_INSTANCE',
-      message: /^no instance of biling is registered; there are .*billing/,
+      message:
+        /^no instance of biling is registered; there are .*billing.* in the namespace \S+\. Did you mean billing\?/,
     });
     await assert.rejects(muster.fetch('http://userService.muster/'), {
       message: /userService.*: host names are lowercase, so call it as .*discover\('userService'\)/,

@@ -239,7 +239,7 @@ describe('musterd from npm', () => {
     const registry = musterd('', cwd);
     const { url } = await banner(registry);
     const orders = () => outputOf(musterd('url orders', cwd));
-    const none = `no instance of orders is registered at ${url}\n`;
+    const none = `no instance of orders is registered in the namespace default at ${url}\n`;
     assert.deepEqual(await orders(), { how: 'exit code 1', output: none });
 
     const program = musterd('run orders -- node server.cjs', cwd);

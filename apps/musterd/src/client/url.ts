@@ -1,10 +1,10 @@
 /** `musterd url NAME`: prints the URL of a healthy instance, for shell scripts. */
 
 import { CommandFailure, LOOKUP_FLAGS, readFieldFlags, skipWasmOptimization } from '@muster/cli/command-line';
-import type { InstanceFilter } from '@muster/contract';
+import { DEFAULT_NAMESPACE, type InstanceFilter } from '@muster/contract';
 import { MusterError } from '@muster/contract/client';
 import { getRules, listInstances, send } from '@muster/sdk/admin';
-import { connectCommand } from '@muster/sdk/environment-client';
+import { connectCommand, withLocation } from '@muster/sdk/environment-client';
 import { checkValues, INSTANCE_FILTERS, isInstanceUrl, NAME_FIELDS, pickServing } from '@muster/services';
 import type { CommandBody, Invocation } from '../process/command.ts';
 import { describeForeign, endpoints } from './project.ts';
@@ -47,7 +47,9 @@ async function printUrl({ args: [name = ''], flags }: Invocation): Promise<void>
       if (all.length === 0 && Object.keys(filter).length > 0)
         throw new CommandFailure(`no instance of ${name} at ${members.join(', ')} passes the filters`);
       const others = all.length === 0 ? await listFirstServices(muster, TIMEOUT_MS) : [];
-      throw new CommandFailure(describeNoInstance(name, all.length, members, others));
+      const { namespace = DEFAULT_NAMESPACE } = withLocation(scope);
+      const place = `in the namespace ${namespace} at ${members.join(', ')}`;
+      throw new CommandFailure(describeNoInstance(name, all.length, place, others));
     }
     process.stdout.write(`${chosen.url}\n`);
   } catch (error) {
@@ -62,15 +64,10 @@ async function printUrl({ args: [name = ''], flags }: Invocation): Promise<void>
   }
 }
 
-function describeNoInstance(
-  name: string,
-  all: number,
-  members: readonly string[],
-  others: readonly string[],
-): string {
+function describeNoInstance(name: string, all: number, place: string, others: readonly string[]): string {
   if (all === 0) {
     const shown = others.slice(0, NAMES_SHOWN).join(', ') + (others.length > NAMES_SHOWN ? ', …' : '');
-    return `no instance of ${name} is registered at ${members.join(', ')}${shown && `; there are: ${shown}`}`;
+    return `no instance of ${name} is registered ${place}${shown && `; there are: ${shown}`}`;
   }
   return `no instance of ${name} is up and healthy, with a URL and a weight above 0, of ${all} that ${all === 1 ? 'is' : 'are'} registered`;
 }

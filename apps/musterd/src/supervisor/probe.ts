@@ -165,7 +165,7 @@ export class ProgramProbe implements InstanceProbe {
       ? " '$PORT' needs quotes in a command, or your shell puts nothing there."
       : '';
     const ownPort = `If it has a port of its own, give it ${spellField(spec, 'port', 'NUMBER')}`;
-    return `nothing answers at ${urls}. Does it listen on the port that PORT says?${quotes} ${ownPort}. ${adviseKinds(spec)}`;
+    return `nothing answers at ${urls}. It may still be starting. If not, does it listen on the port that PORT says?${quotes} ${ownPort}. ${adviseKinds(spec)}`;
   }
 
   /** Returns whether the program has stopped answering at its host, and answers at a new address of this machine. */

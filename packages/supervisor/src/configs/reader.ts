@@ -431,10 +431,11 @@ export function describeHarm({
   startTime,
   ending,
   hasRegressed,
+  symptom,
   hasServed,
 }: SupervisedInstance): string {
   if (ending) return describeEnding(ending);
-  if (hasRegressed) return 'the program answers with an error where its predecessor does not';
+  if (hasRegressed) return `the program answers with an error where its predecessor does not (${symptom})`;
   if (hasServed) return 'the program has become unhealthy';
 
   const advice = `${spellField(spec, 'start_period')} allows more`;

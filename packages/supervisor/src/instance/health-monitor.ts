@@ -82,6 +82,11 @@ export class HealthMonitor {
     return this.#output ? `${this.#reason}: ${this.#output}` : this.#reason;
   }
 
+  /** The problem without the output of a check, which may hold a secret. */
+  get reason(): string | undefined {
+    return this.#reason;
+  }
+
   get hasBeenReady(): boolean {
     return this.#machine.state === 'watching';
   }

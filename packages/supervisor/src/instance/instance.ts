@@ -195,6 +195,11 @@ export class SupervisedInstance {
     return this.#monitor?.problem ?? this.#registration.refusal;
   }
 
+  /** What the program's last bad answer or check has shown. It quotes none of the program's output. */
+  get symptom(): string | undefined {
+    return this.#monitor?.reason;
+  }
+
   /** Whether the program keeps answering with a server error, where its predecessor answers without one. */
   get hasRegressed(): boolean {
     return this.isRunning && this.#monitor?.hasRegressed === true;

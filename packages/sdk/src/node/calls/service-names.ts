@@ -24,7 +24,10 @@ export async function listServices(restClient: RestClient, options = {}): Promis
 }
 
 /** Completes the error for a service without instances. It caches the names, so that a burst of failures causes only one request. */
-export function createEmptyDescriber(restClient: RestClient): (service: string) => Promise<string> {
+export function createEmptyDescriber(
+  restClient: RestClient,
+  namespace: string,
+): (service: string) => Promise<string> {
   let cached: { readonly atMs: number; readonly names: Promise<readonly string[]> } | undefined;
   return async (service) => {
     const atMs = nodeClock.nowMs();
@@ -38,6 +41,6 @@ export function createEmptyDescriber(restClient: RestClient): (service: string) 
     const how = capital
       ? `: host names are lowercase, so call it as (await muster.services.discover('${capital}')).fetch('/')`
       : near && `. Did you mean ${near}?`;
-    return `; there are ${formatList(names) || 'no services'}${how ?? ''}`;
+    return `; there are ${formatList(names) || 'no services'} in the namespace ${namespace}${how ?? ''}`;
   };
 }

@@ -71,7 +71,7 @@ export class ViewManager {
     this.#options = {
       ...options,
       clock: nodeClock,
-      describeEmpty: createEmptyDescriber(restClient),
+      describeEmpty: createEmptyDescriber(restClient, options.namespace ?? DEFAULT_NAMESPACE),
       openProbeConnection: openUntraced,
       checkServer: (instance) => checkServer(instance, options.namespace),
     };
