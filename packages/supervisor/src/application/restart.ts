@@ -327,9 +327,9 @@ export class Restart {
     return false;
   }
 
-  #findFault({ ending, state, isUnhealthy, hasRegressed, problem }: SupervisedInstance): string | undefined {
+  #findFault({ ending, state, isUnhealthy, regression, problem }: SupervisedInstance): string | undefined {
     if (ending) return ending.status === 0 && this.#mayComplete ? undefined : describeEnding(ending);
-    if (hasRegressed) return `it answers with an error where the old one does not: ${problem}`;
+    if (regression) return `it answers with an error where the old one does not: ${regression}`;
     return state === 'serving' && isUnhealthy ? `it has become unhealthy: ${problem}` : undefined;
   }
 
@@ -507,7 +507,7 @@ export class Restart {
       this.error = new SupervisorError(`${key} has failed: ${problem}`, 'failure', instance.ending?.status);
     else this.#refuse(`its new instance failed: ${problem}`);
 
-    if (!instance.hasRegressed && this.#batch.old.some((replica) => replica.instance.isRunning))
+    if (!instance.regression && this.#batch.old.some((replica) => replica.instance.isRunning))
       this.#say(
         `If two copies of ${key} cannot run side by side, give it ${spellField(this.#spec, 'update_order', 'stop-first')}`,
       );

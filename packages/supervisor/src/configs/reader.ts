@@ -426,16 +426,9 @@ function describeLack({ spec: { source }, promoted, refusal }: ConfigEntry): str
 }
 
 /** The output of a program or of its health check may hold a secret, so none of it goes to the registry. */
-export function describeHarm({
-  spec,
-  startTime,
-  ending,
-  hasRegressed,
-  symptom,
-  hasServed,
-}: SupervisedInstance): string {
+export function describeHarm({ spec, startTime, ending, regression, hasServed }: SupervisedInstance): string {
   if (ending) return describeEnding(ending);
-  if (hasRegressed) return `the program answers with an error where its predecessor does not (${symptom})`;
+  if (regression) return `the program answers with an error where its predecessor does not (${regression})`;
   if (hasServed) return 'the program has become unhealthy';
 
   const advice = `${spellField(spec, 'start_period')} allows more`;

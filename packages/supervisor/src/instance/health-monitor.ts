@@ -82,11 +82,6 @@ export class HealthMonitor {
     return this.#output ? `${this.#reason}: ${this.#output}` : this.#reason;
   }
 
-  /** The problem without the output of a check, which may hold a secret. */
-  get reason(): string | undefined {
-    return this.#reason;
-  }
-
   get hasBeenReady(): boolean {
     return this.#machine.state === 'watching';
   }
@@ -97,10 +92,11 @@ export class HealthMonitor {
     return this.#hasRun(this.#startTime.findLimitMs(this.#spec));
   }
 
-  /** Whether the program's server errors have lasted too long for a warm-up. */
-  get hasRegressed(): boolean {
-    if (this.#failingSinceMs === undefined) return false;
-    return this.#loop.hasReached(this.#failingSinceMs + DEADLINES.restart.errorMs);
+  /** The program's last answer, if its server errors have lasted too long for a warm-up. It quotes none of the program's output. */
+  get regression(): string | undefined {
+    if (this.#failingSinceMs === undefined) return undefined;
+    const hasLasted = this.#loop.hasReached(this.#failingSinceMs + DEADLINES.restart.errorMs);
+    return hasLasted ? (this.#reason ?? 'a server error') : undefined;
   }
 
   /** Returns what the registry is to say of the program. */

@@ -195,14 +195,9 @@ export class SupervisedInstance {
     return this.#monitor?.problem ?? this.#registration.refusal;
   }
 
-  /** What the program's last bad answer or check has shown. It quotes none of the program's output. */
-  get symptom(): string | undefined {
-    return this.#monitor?.reason;
-  }
-
-  /** Whether the program keeps answering with a server error, where its predecessor answers without one. */
-  get hasRegressed(): boolean {
-    return this.isRunning && this.#monitor?.hasRegressed === true;
+  /** The server error with which the program keeps answering, where its predecessor answers without one. */
+  get regression(): string | undefined {
+    return this.isRunning ? this.#monitor?.regression : undefined;
   }
 
   /** Whether no process is left, and none will be started. */
