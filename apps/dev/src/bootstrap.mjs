@@ -121,7 +121,8 @@ async function buildDashboard() {
   rmSync(join(DASHBOARD, 'dist'), { recursive: true, force: true });
   const vite = join(DASHBOARD, 'node_modules/vite/bin/vite.js');
   const config = join(DASHBOARD, 'vite.config.ts');
-  const code = await run(process.execPath, [vite, 'build', DASHBOARD, '--config', config, '--logLevel', 'warn']);
+  const args = [vite, 'build', DASHBOARD, '--config', config, '--logLevel', 'warn'];
+  const code = await run(process.execPath, args);
   if (code !== 0) throw new Error(`Building the dashboard failed (${code}): see above.`);
   mkdirSync(join(DASHBOARD, 'dist'), { recursive: true });
   writeFileSync(DASHBOARD_STAMP, wanted);
