@@ -61,6 +61,26 @@ test('an illness from before, a common one, a drain and the restart that brings 
   assert.deepEqual(follow([well, { ...well, a: { createRevision: 9 } }]), []);
 });
 
+test('an illness is excused only by peers that fall ill too, and not by those that leave or were ill', () => {
+  assert.deepEqual(follow([{ a: {}, b: {} }, { a: CRITICAL }]), ['critical']);
+  assert.deepEqual(follow([well, { a: { status: 'down' }, c: {} }]), ['down']);
+  const deployed = { a: CRITICAL, b: { createRevision: 9 }, d: { ...CRITICAL, createRevision: 9 } };
+  assert.deepEqual(follow([well, deployed]), ['critical']);
+  assert.deepEqual(
+    follow([
+      { a: {}, b: CRITICAL },
+      { a: CRITICAL, b: CRITICAL },
+    ]),
+    ['critical'],
+  );
+  assert.deepEqual(follow([well, { a: CRITICAL, b: CRITICAL }]), []);
+});
+
+test('an instance that vanishes or registers anew is excused if half of its peers have done so', () => {
+  assert.deepEqual(follow([well, { c: {} }]), []);
+  assert.deepEqual(follow([well, well, { a: { createRevision: 9 }, b: { createRevision: 9 }, c: {} }]), []);
+});
+
 test('without calls, a step lasts its time, or as long as a health check needs to fail', () => {
   const check = { http: '/', interval: '10s', timeout: '2s', failures: 3 };
   const verdict = { health: 'passing', reason: '', hasPassed: true } as const;

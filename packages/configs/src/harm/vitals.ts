@@ -12,6 +12,8 @@ export type Vitals = {
   }[];
   /** The number of the other instances that were well when the step began. */
   readonly peers: number;
+  /** The number of those that were ill then. */
+  readonly illPeers: number;
   /** The newest `createRevision` at that time. */
   readonly revision: number;
 };
@@ -21,6 +23,8 @@ export type HealthFailure = {
   readonly id: string;
   readonly kind: 'critical' | 'down' | 'restarted' | 'gone';
 };
+
+type PeerCounts = { readonly well: number; readonly ill: number };
 
 const isIll = ({ health, status }: Instance) => health === 'critical' || status === 'down';
 
@@ -37,23 +41,31 @@ export function noteVitals(known: Vitals | undefined, trial: ServiceTrial, all: 
   if (known) return { ...known, trial: entries };
 
   const revision = all.reduce((newest, { createRevision }) => Math.max(newest, createRevision), 0);
-  return { trial: entries, peers: countWellPeers(trial, all, revision), revision };
+  const { well, ill } = countEarlierPeers(trial, all, revision);
+  return { trial: entries, peers: well, illPeers: ill, revision };
 }
 
-/** Lists the instances on trial that were well and no longer are. It lists none if half of the others have fared no better. */
+/** Lists the instances on trial that were well and no longer are. A failure that half of the others share does not count. */
 export function findHealthFailures(
   vitals: Vitals,
   trial: ServiceTrial,
   all: readonly Instance[],
 ): HealthFailure[] {
-  if (vitals.peers > 0 && countWellPeers(trial, all, vitals.revision) <= vitals.peers / 2) return [];
-
+  const common = listCommonFailures(vitals, countEarlierPeers(trial, all, vitals.revision));
   const instances = new Map(all.map((instance) => [instance.id, instance]));
   const taking = new Set(trial.taking);
   return vitals.trial.flatMap(({ id, wasIll, registration }) => {
     const kind = wasIll || taking.has(id) ? undefined : diagnose(instances.get(id), registration);
-    return kind ? { id, kind } : [];
+    return kind && !common.includes(kind) ? { id, kind } : [];
   });
+}
+
+/** Peers leave in every deployment, and a dead one expires at any time. That says nothing about an illness. */
+function listCommonFailures(vitals: Vitals, { well, ill }: PeerCounts): HealthFailure['kind'][] {
+  const fallenIll = ill - vitals.illPeers;
+  if (fallenIll > 0 && fallenIll >= well) return ['critical', 'down', 'gone', 'restarted'];
+
+  return vitals.peers > 0 && well <= vitals.peers / 2 ? ['gone', 'restarted'] : [];
 }
 
 function diagnose(
@@ -67,11 +79,12 @@ function diagnose(
   return instance.createRevision === registration ? undefined : 'restarted';
 }
 
-function countWellPeers(trial: ServiceTrial, all: readonly Instance[], revision: number): number {
+/** Counts the other instances that have been registered since `revision` or longer. */
+function countEarlierPeers(trial: ServiceTrial, all: readonly Instance[], revision: number): PeerCounts {
   const onTrial = new Set(trial.instances);
-  const isWellPeer = (peer: Instance) =>
-    !onTrial.has(peer.id) && !isIll(peer) && peer.createRevision <= revision;
-  return all.filter(isWellPeer).length;
+  const peers = all.filter(({ id, createRevision }) => !onTrial.has(id) && createRevision <= revision);
+  const ill = peers.filter(isIll).length;
+  return { well: peers.length - ill, ill };
 }
 
 /** Returns the time that the registry's checks need to find that one of some instances has failed. */
