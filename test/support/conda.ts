@@ -6,7 +6,8 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { missing } from './missing.ts';
 
-const HOME = fileURLToPath(new URL('../../node_modules/.cache/muster-test/conda', import.meta.url));
+const CACHE = fileURLToPath(new URL('../../node_modules/.cache/muster-test', import.meta.url));
+const HOME = join(CACHE, 'conda');
 const VERSIONS = {
   actionlint: '1.7.12',
   caddy: '2.11.2',
@@ -23,28 +24,42 @@ type Program =
   | 'kube-apiserver'
   | 'kube-controller-manager';
 const PACKAGES = Object.entries(VERSIONS).map(([name, version]) => `${name}=${version}`);
-const STAMP = join(HOME, 'installed.txt');
+const STAMP = 'installed.txt';
 
-const isInstalled = (): boolean => existsSync(STAMP) && readFileSync(STAMP, 'utf8') === PACKAGES.join(' ');
+function isInstalled(home: string, packages: readonly string[]): boolean {
+  const stamp = join(home, STAMP);
+  return existsSync(stamp) && readFileSync(stamp, 'utf8') === packages.join(' ');
+}
 
 /** Returns the path of a program. If it is not installed, this warns and returns `undefined`, or throws in CI. */
 export function condaProgram(name: Program): string | undefined {
-  return isInstalled() ? join(HOME, 'bin', name) : missing(name);
+  return isInstalled(HOME, PACKAGES) ? join(HOME, 'bin', name) : missing(name);
 }
 
 /** Installs the pinned versions, unless they are there. Rejects if that fails. */
-export async function installCondaPrograms(): Promise<void> {
-  if (isInstalled()) return;
+export function installCondaPrograms(): Promise<void> {
+  return install(HOME, PACKAGES);
+}
+
+/** Resolves with the path of CoreDNS, and installs it if needed. Only the stress tier uses it. */
+export async function installCoreDns(): Promise<string> {
+  const home = join(CACHE, 'coredns');
+  await install(home, ['coredns=1.8.4']);
+  return join(home, 'bin/coredns');
+}
+
+async function install(home: string, packages: readonly string[]): Promise<void> {
+  if (isInstalled(home, packages)) return;
   const installer = ['micromamba', 'mamba', 'conda'].find(
     (name) => spawnSync(name, ['--version']).status === 0,
   );
   if (installer === undefined)
     throw new Error(
-      'actionlint, Caddy, Compose, Consul, Helm, Kubernetes and Traefik come from conda-forge: install micromamba, and try again.',
+      `These come from conda-forge, so install micromamba and try again: ${packages.join(' ')}`,
     );
-  console.log(`Installing with ${installer}: ${PACKAGES.join(' ')}`);
-  rmSync(HOME, { recursive: true, force: true });
-  const options = ['--yes', '--quiet', '--prefix', HOME, '--override-channels', '--channel', 'conda-forge'];
-  await promisify(execFile)(installer, ['create', ...options, ...PACKAGES]);
-  writeFileSync(STAMP, PACKAGES.join(' '));
+  console.log(`Installing with ${installer}: ${packages.join(' ')}`);
+  rmSync(home, { recursive: true, force: true });
+  const options = ['--yes', '--quiet', '--prefix', home, '--override-channels', '--channel', 'conda-forge'];
+  await promisify(execFile)(installer, ['create', ...options, ...packages]);
+  writeFileSync(join(home, STAMP), packages.join(' '));
 }

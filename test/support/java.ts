@@ -75,6 +75,7 @@ const PAYMENTS = new Project('apps/examples/polyglot-shop/payments', 'java-payme
 const BILLING = new Project('apps/examples/billing/api', 'java-billing');
 const TRACERS = new Project('test/tools/foreign/tracers', 'java-tracers');
 const METERED_SHOP = new Project('test/tools/foreign/metrics', 'java-metrics');
+const SPRING_CLOUD = new Project('test/tools/foreign/spring-cloud', 'java-spring-cloud');
 const HTTP2_SERVERS = new Project('test/tools/foreign/http2-servers', 'java-http2-servers');
 
 /** Returns the command that runs a program. If it is not built, this warns and returns `undefined`, or throws in CI. */
@@ -120,4 +121,10 @@ export async function buildJavaHttp2Servers(): Promise<string[]> {
 export async function buildSpringShop(): Promise<string[]> {
   if (!METERED_SHOP.isBuilt) await METERED_SHOP.build();
   return ['java', ...QUICK_START, '-cp', METERED_SHOP.classPath, 'SpringShop'];
+}
+
+/** Returns the command of a program that calls `orders` through Spring Cloud Consul, and builds it if needed. Only the stress tier uses it. */
+export async function buildSpringCloudCaller(): Promise<string[]> {
+  if (!SPRING_CLOUD.isBuilt) await SPRING_CLOUD.build();
+  return ['java', ...QUICK_START, '-cp', SPRING_CLOUD.classPath, 'SpringCloudCaller'];
 }

@@ -173,7 +173,7 @@ export const RUNNERS: readonly Runner[] = [
   runStack('deploy.test.ts', 'bundle of esbuild', 'deploy/build.js', /banner:/),
   {
     file: `${EARLIER}/adapters.test.ts`,
-    runs: { 'docs/guide/consul.md': /^sh\nmusterd/, 'docs/guide/xds.md': /^(?!haproxy)/ },
+    runs: { 'docs/guide/consul.md': /^(sh\nmusterd|properties)/, 'docs/guide/xds.md': /^(?!haproxy)/ },
   },
   {
     file: `${EARLIER}/application.test.ts`,
@@ -211,6 +211,14 @@ export const RUNNERS: readonly Runner[] = [
       '{apps/{examples/react,musterd,musterd/src/test-kit},packages/*}/README.md': /^sh\nnpm install/,
       'docs/guide/grpc.md': /pip install/,
     },
+  },
+  {
+    file: `${EARLIER}/languages.test.ts`,
+    runs: { 'apps/examples/{django-notes,polyglot-shop}/README.md': /^sh\npython3 -m venv/ },
+  },
+  {
+    file: `${EARLIER}/resolvers.test.ts`,
+    runs: { 'docs/guide/{dns,kubernetes}.md': /^(dnsmasq|unbound|named|ini|corefile)\n/ },
   },
   {
     file: `${EARLIER}/sdk.test.ts`,

@@ -5,7 +5,7 @@ import { after, before, describe, test } from 'node:test';
 import { ROOT } from '../../../../apps/dev/src/repository.ts';
 import { serveGrpc, skip } from '../../../interop/adapters/xds-callers.ts';
 import { QUICK_BUILD } from '../../../support/go.ts';
-import { javaProgram } from '../../../support/java.ts';
+import { buildSpringCloudCaller, javaProgram } from '../../../support/java.ts';
 import { grpcJsXdsProject } from '../../../support/npm.ts';
 import { freePorts, portsInARow } from '../../../support/ports.ts';
 import { findEnvoy, pythonProgram } from '../../../support/python.ts';
@@ -90,6 +90,28 @@ test("Consul's API shows an instance of `musterd run` with its tags", async () =
     assert(Service.Tags.includes('traefik.http.routers.orders.rule=Host(`orders.example.com`)'));
   });
   await program.stop();
+});
+
+test('Spring Cloud calls a service by name, and follows it to another instance', async () => {
+  await using terminal = new Terminal();
+  const [port = 0] = await freePorts(1);
+  await startRegistry(
+    terminal,
+    `musterd --listen-consul-urls=http://127.0.0.1:${port}`,
+    await portsInARow(2),
+  );
+  terminal.write({
+    'server.js': PLAIN_SERVER.replace('JSON.stringify(process.env)', 'process.env.WHO'),
+    'application.properties': examples.take(CONSUL, 'spring.cloud.consul', { 8500: port }),
+  });
+
+  const first = terminal.start('WHO=first exec musterd run orders -- node server.js');
+  const caller = terminal.start(`exec ${(await buildSpringCloudCaller()).join(' ')}`);
+  await caller.ready(async () => assert.match(caller.output, /^answered by first$/m), 180_000);
+  const second = terminal.start('WHO=second exec musterd run orders -- node server.js');
+  await first.stop();
+  await caller.ready(async () => assert.match(caller.output, /^answered by second$/m));
+  await second.stop();
 });
 
 describe('xDS', { skip }, () => {
