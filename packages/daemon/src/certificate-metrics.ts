@@ -12,13 +12,11 @@ const PATIENCE_MS = 2000;
 
 /** Returns Prometheus text. Clients' certificates name services, so they are only for a `reader` who may read all of those. */
 export async function formatExpiries(ports: TlsPorts, registry: Registry, reader?: Partial<ServiceQuery>) {
-  const isAsked = reader && ports.client?.policy.requireCertificate;
-  // No namespace can have this name, so it is empty, and only a permission for all namespaces covers it.
-  const read = async () => isAsked && registry.cache.read({ ...reader, ns: '-', service: '*' });
-  const mayRead = await waitAtMost(registry.context.clock, PATIENCE_MS, read()).catch(() => false);
+  const isAsked = reader !== undefined && ports.client?.policy.requireCertificate === true;
+  const mayRead = isAsked && (await mayReadAllServices(registry, reader));
   const samples = new Map<string, number>();
   for (const [port, identity] of Object.entries(ports)) {
-    const dates = identity?.listDates(port === 'client' && Boolean(mayRead)) ?? [];
+    const dates = identity?.listDates(port === 'client' && mayRead) ?? [];
     for (const { kind, subject, toMs } of dates.filter(({ toMs }) => Number.isFinite(toMs))) {
       const series = `${NAME}{port="${port}",kind="${kind}",subject="${subject.replace(/["\\\n]/g, '?')}"}`;
       samples.set(series, Math.min(toMs / 1000, samples.get(series) ?? Infinity));
@@ -28,4 +26,16 @@ export async function formatExpiries(ports: TlsPorts, registry: Registry, reader
   const lines = [...samples].map(([series, seconds]) => `${series} ${seconds}\n`);
   const clients = lines.filter((line) => /,kind="\w*client"/.test(line));
   return utf8(HEAD + lines.join('') + (mayRead ? `${COUNT_HEAD}${COUNT} ${clients.length}\n` : ''));
+}
+
+async function mayReadAllServices(
+  { cache, context }: Registry,
+  reader: Partial<ServiceQuery>,
+): Promise<boolean> {
+  // No namespace can have this name, so only a permission for all namespaces covers it.
+  const isPermitted = cache.checkAccess({ ...reader, ns: '-', service: '*' }).then(
+    () => true,
+    () => false,
+  );
+  return (await waitAtMost(context.clock, PATIENCE_MS, isPermitted)) ?? false;
 }

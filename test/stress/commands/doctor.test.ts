@@ -181,12 +181,10 @@ describe('musterd doctor', { concurrency: 3 }, () => {
     await Promise.all([first?.stop('SIGKILL'), second?.stop('SIGKILL')]);
     await until(async () => (await readMetrics(leader)).includes('\netcd_server_has_leader 0'));
     const down = /^members: m\d at \S+ is unreachable: connect ECONNREFUSED/;
-    assertFindings(
-      await runDoctor(env, '--command-timeout=5s'),
-      down,
-      down,
-      /^members: There is no leader at m\d\./,
-    );
+    const leaderless = await runDoctor(env, '--command-timeout=5s');
+    assertFindings(leaderless, down, down, /^members: There is no leader at m\d\./);
+    // A member names its clients without a quorum, so a slow one hides no certificate that expires.
+    assert.doesNotMatch(JSON.stringify(leaderless.skipped), /names its clients/);
 
     await members[leader]?.stop('SIGKILL');
     const none = await runDoctor(env);

@@ -1,6 +1,7 @@
 import { setRecent } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { RegistryContext } from '../store/context.ts';
+import { checkAccess } from '../store/instances.ts';
 import { type Credentials, identifyLogin, StoreLogin } from '../store/login.ts';
 import {
   CachedService,
@@ -98,6 +99,12 @@ export class ServiceCache {
   /** Like `read`, but asks the store first. The result includes all acknowledged writes if it `isCurrent`. */
   readConsistent(query: ServiceQuery): Promise<KnownService> {
     return this.#findService(query)?.readConsistent(query.source) ?? Promise.reject(full());
+  }
+
+  /** Rejects unless the credentials may read the service. It follows nothing, and needs no quorum but to check a password. */
+  async checkAccess({ ns, service, credentials, source }: ServiceQuery): Promise<void> {
+    const query = { ns, service, serializable: true };
+    await this.#findLogin(credentials).call((call) => checkAccess(this.#context.api, query, call), source);
   }
 
   /**

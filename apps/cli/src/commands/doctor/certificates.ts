@@ -104,7 +104,7 @@ function checkClients({ endpoints, tls, call }: Survey): Remark[] {
     return { problem, remedy: `Give all its hosts a new one. ${RENEW} ${user}` };
   });
   const unchecked = endpoints.filter(hidesClients).map(({ url }) => ({
-    reason: `${url} names its clients only to a login that may read all services, and only while it has a leader.`,
+    reason: `${url} names its clients only to a login that may read all services.`,
   }));
   return [...remarks, ...unchecked];
 }
