@@ -61,5 +61,6 @@ test('of three hosts that start the script together, one runs the job', async ()
 
 test('the script fails if the registry is away', async () => {
   await muster.close();
-  await assert.rejects(runAsCron('./once'), { stdout: '', killed: false });
+  for (const command of ['./once', 'sh once'])
+    await assert.rejects(runAsCron(command), { stdout: '', killed: false });
 });
