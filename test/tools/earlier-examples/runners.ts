@@ -201,6 +201,13 @@ export const RUNNERS: readonly Runner[] = [
     },
   },
   {
+    file: `${EARLIER}/docker.test.ts`,
+    runs: {
+      'docs/operating/{containers,gateway}.md': /^sh\ndocker run/,
+      'docs/operating/programs.md': /build: \.\/orders/,
+    },
+  },
+  {
     file: `${EARLIER}/from-etcd.test.ts`,
     runs: { 'docs/operating/moving-from-etcd.md': ALL, 'docs/reference/cluster.md': /snapshot restore/ },
   },

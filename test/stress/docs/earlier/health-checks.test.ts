@@ -6,6 +6,7 @@ import { after, test } from 'node:test';
 import { skipWithout } from '../../../support/debian.ts';
 import { listen } from '../../../support/musterd-proxy.ts';
 import { portsInARow } from '../../../support/ports.ts';
+import { until } from '../../../support/until.ts';
 import { Examples } from './examples.ts';
 import { startRegistry, Terminal } from './terminal.ts';
 
@@ -17,6 +18,10 @@ after(() => terminal[Symbol.asyncDispose]());
 
 const networks = { '10.0.0.0/8': '127.0.0.0/8', '192.168.1.7': '127.0.0.1' };
 await startRegistry(terminal, examples.take(PAGE, '--health-check-networks', networks), await portsInARow(2));
+// A script is quicker than the prober's election, which follows the start.
+await until(async () =>
+  assert.match(await terminal.run('curl -fsS $MUSTER_ENDPOINTS/metrics'), /^muster_health_check_prober 1$/m),
+);
 
 /** Declares the guide's two instances. Whatever listens at `tcpPort` is its `redis`, and its `search` answers 503. */
 async function applyServices(tcpPort: number): Promise<string> {
