@@ -29,8 +29,8 @@ export class ConfigSubscriptions {
   readonly #waiting = new Set<string>();
   /** For each reader and selection, resolves when the latest subscription has begun or failed. */
   readonly #starting = new Map<string, Promise<void>>();
-  /** How the socket has ended. */
-  #departure: Departure | undefined;
+  /** How the socket has ended, for each reader and selection that had a subscription then. The others had left in order. */
+  readonly #departures = new Map<string | undefined, Departure>();
 
   constructor(hooks: SessionHooks, admission: SubscriptionAdmission, isPage: boolean) {
     this.#isPage = isPage;
@@ -66,7 +66,7 @@ export class ConfigSubscriptions {
     this.#forget(id);
     this.#hooks.send({ t: 'end', id });
 
-    const leave = () => follower.close(this.#departure ?? 'left');
+    const leave = () => follower.close(this.#departures.get(readerKey) ?? 'left');
     const starting = follower.isListed ? this.#starting.get(readerKey) : undefined;
     if (starting) void starting.then(leave);
     else leave();
@@ -85,8 +85,10 @@ export class ConfigSubscriptions {
   }
 
   close(departure: Departure): void {
-    this.#departure = departure;
-    for (const { follower } of this.#byId.values()) follower.close(departure);
+    for (const { follower, readerKey } of this.#byId.values()) {
+      this.#departures.set(readerKey, departure);
+      follower.close(departure);
+    }
     this.#byId.clear();
     this.#waiting.clear();
   }
