@@ -1,6 +1,6 @@
 /**
  * An instance whose `pageSize` can do harm: `config-trial.child.ts SERVICE ID CONFIG [VERSION]`. It prints each size that it takes.
- * A service whose name begins with `robust` ignores the size.
+ * A service whose name begins with `robust` ignores the size. With `REPORT_TRAFFIC=false` it counts no answers.
  */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -9,7 +9,7 @@ import { z } from 'zod';
 import { PAGE_SIZES } from './config-trials.ts';
 
 const [name = '', id = '', configName = '', version] = process.argv.slice(2);
-const muster = connect();
+const muster = connect({ reportTraffic: process.env.REPORT_TRAFFIC !== 'false' });
 const config = await muster.config(configName, z.object({ pageSize: z.number() }));
 const has = (size: number) => config.value.pageSize === size && !name.startsWith('robust');
 

@@ -82,7 +82,7 @@ export async function startCaller(
   return { counts, close, [Symbol.asyncDispose]: close };
 }
 
-type ServiceOptions = Omit<InstanceOptions, 'env'> & {
+type ServiceOptions = InstanceOptions & {
   /** Default: 100. */
   readonly perSecond?: number;
   /** The users, whose password is `pw`. */
@@ -106,7 +106,7 @@ export function createTrials(t: TestContext, endpoints: readonly string[], ...fl
     async start({ perSecond = 100, users, ...options }: ServiceOptions) {
       await set(options.config ?? options.service, 10);
       const env = users ? { MUSTER_USER: users.instance, MUSTER_PASSWORD: PASSWORD } : {};
-      const instances = await startInstances(endpoints, { ...options, env });
+      const instances = await startInstances(endpoints, { ...options, env: { ...options.env, ...env } });
       t.after(instances.close);
 
       const login = users ? { auth: { name: users.caller, password: PASSWORD } } : {};

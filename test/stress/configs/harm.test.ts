@@ -81,7 +81,10 @@ test("with logins on, a declared caller's reports roll a value back", async (t) 
   );
 
   const trials = createTrials(t, [url], '--user=root:pw');
-  await trials.start({ service: 'orders', count: 3, users: { instance: 'orders', caller: 'web' } });
+  // An instance's own count might prove the harm first.
+  const env = { REPORT_TRAFFIC: 'false' };
+  await trials.start({ service: 'orders', count: 3, env, users: { instance: 'orders', caller: 'web' } });
+  await until(async () => assert.match((await trials.run(['service', 'traffic', 'orders'])).stdout, /200×/));
   assert.match(
     await trials.expectRollback('orders', PAGE_SIZES.fails),
     /fail more often: POST \/items from web/,

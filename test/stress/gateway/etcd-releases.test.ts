@@ -5,25 +5,14 @@ import { fileURLToPath } from 'node:url';
 import { Child } from '../../support/child.ts';
 import { ETCD_RELEASES } from '../../support/etcd-releases.ts';
 import { buildGoProgram } from '../../support/go.ts';
+import { findImporters } from '../../tools/runner/tiers.ts';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 
-/** These files start the release that `ETCD_RELEASE` names. */
-const SUITE = [
-  'interop/gateway/conformance',
-  'interop/configs/store',
-  'interop/gateway/across-gateways',
-  'interop/gateway/failover',
-  'interop/gateway/gateway',
-  'interop/gateway/ordinary-user',
-  'interop/gateway/replaced-store',
-  'interop/gateway/security',
-  'interop/configs/sdk',
-  'interop/sdk/kv',
-  'interop/sdk/locks',
-  'interop/calls/rollouts',
-  'stress/sdk/ordinary-user',
-].map((name) => `test/${name}.test.ts`);
+/** These files start the release that `ETCD_RELEASE` names. The one that compares latencies checks nothing of the gateway. */
+const SUITE = [...findImporters('test/support/etcd-releases.ts')].filter(
+  (file) => file.endsWith('.test.ts') && !/\/(etcd-releases|latency)\.test\.ts$/.test(file),
+);
 
 for (const release of ETCD_RELEASES)
   test(`the gateway's suite passes in front of etcd ${release}`, async (t) => {

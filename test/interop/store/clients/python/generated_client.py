@@ -158,6 +158,7 @@ assert read_config("shop")["rate"] == 10
 
 assert call("get_cluster_status").members[0].metrics.watchers >= 0
 assert call("list_members").leader == call("get_status").member_id
+assert [server.server for server in call("get_secrets_keys").servers] == ["member default"]
 assert call("get_document")["openapi"] == "3.1.0"
 assert call("login", body=m.Login("ann", "secret"), expect=[409]).code == "AUTH_NOT_ENABLED"
 assert call("logout", expect=[401]).code == "USER_EMPTY"
