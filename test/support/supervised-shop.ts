@@ -47,6 +47,8 @@ type Outcome = {
 };
 
 export class SupervisedShop {
+  /** How many calls have been answered. */
+  answers = 0;
   readonly project: Project;
   readonly ctl: Commands;
   /** The URLs that have answered with 500. */
@@ -107,6 +109,7 @@ export class SupervisedShop {
         'response',
       );
       answering.add(url);
+      this.answers++;
       if (response.resume().statusCode !== 500) return;
 
       this.failing.add(url);

@@ -1,10 +1,10 @@
 /** What a trial under `musterd run` and `up` rests on, when only plain HTTP clients call. `test/stress/configs/metrics.test.ts` has real exporters. */
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { writeFiles } from '../../support/config-commands.ts';
 import { stressTest } from '../../support/stress.ts';
 import { BROKEN, HARMLESS, SupervisedShop } from '../../support/supervised-shop.ts';
+import { until } from '../../support/until.ts';
 
 /** Takes its mode from a variable, from a file that it reads again at SIGHUP, or from the SDK. With METRICS, it has a counter at that path. */
 const PROGRAM = `
@@ -102,7 +102,7 @@ for (const keepsAlive of [true, false]) {
     await shop.run({ command });
     await shop.call({ callsPerSecond: 1, keepsAlive });
     // A command is quicker than the second call, and the first one comes amid the supervisor's own requests.
-    await sleep(2000);
+    await until(() => shop.answers >= 3);
     await expectHold(shop);
   });
 }

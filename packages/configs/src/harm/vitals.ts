@@ -12,7 +12,7 @@ export type Vitals = {
   }[];
   /** The number of the other instances that were well when the step began. */
   readonly peers: number;
-  /** The number of those that were ill then. */
+  /** The number of the other instances that were ill then. */
   readonly illPeers: number;
   /** The newest `createRevision` at that time. */
   readonly revision: number;
@@ -79,7 +79,7 @@ function diagnose(
   return instance.createRevision === registration ? undefined : 'restarted';
 }
 
-/** Counts the other instances that have been registered since `revision` or longer. */
+/** Counts the other instances that were registered at `revision` already. */
 function countEarlierPeers(trial: ServiceTrial, all: readonly Instance[], revision: number): PeerCounts {
   const onTrial = new Set(trial.instances);
   const peers = all.filter(({ id, createRevision }) => !onTrial.has(id) && createRevision <= revision);

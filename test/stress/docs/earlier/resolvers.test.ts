@@ -1,4 +1,4 @@
-/** The last release's settings for resolvers that forward Muster's zone. All run in a network of their own, which has only loopback. */
+/** The last release's settings for resolvers that forward Muster's zone. All run in a network of their own, which has no way out. */
 import assert from 'node:assert/strict';
 import { chownSync, globSync } from 'node:fs';
 import { after, before, test } from 'node:test';
